@@ -75,8 +75,7 @@ static const struct {
      "public key of age, and keep that file off the host (manual: Back up)"},
     {FINDING_KEY_BACKUP_MISSING, needs_further_backup, "the present keys of ",
      " have no recorded backup; run `enfilade node backup FILE --recipient RECIPIENT` there with a new FILE, and keep "
-     "all "
-     "earlier backups, because one may have the missing key (manual: Back up)"},
+     "all earlier backups, because one may have the missing key (manual: Back up)"},
     {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",
      " holds none of the HSM's keys, which only the vendor's tool can save"},
 };
