@@ -93,9 +93,9 @@ class Agent(unittest.TestCase):
                               capture_output=True, timeout=LONG_S, check=False, **who)
 
     def connections(self):
-        """To the HSM nodes: {the agent's end: bytes that it has received}"""
+        """To the HSM nodes: {the agent's end: bytes that it has sent}"""
         said = execute(["ss", "-HOtinp", "state", "established", "dst", self.w.address("n1"), "or", "dst", self.w.address("n2")]).out
-        return {end: int(count) for end, count in re.findall(rf"(\S+) +\S+:7600 .*pid={self.agent.pid},.* bytes_received:(\d+)", said)}
+        return {end: int(count) for end, count in re.findall(rf"(\S+) +\S+:7600 .*pid={self.agent.pid},.* bytes_sent:(\d+)", said)}
 
     def step_1_units_and_disks(self):
         self.start()
@@ -186,9 +186,8 @@ class Agent(unittest.TestCase):
         until(lambda: len(self.connections()) == 2, 10, "a connection to each node before anybody asks")
         warm = self.connections().keys()
         self.assertEqual(read_all(self.load("db")), SECRETS["db"])
-        boot_network.seal(self.w, "db", b"a new one", 2)
         self.w.localnet("kill", "c1")
-        self.w.localnet("start", "c1")
+        boot_network.seal(self.w, "db", b"a new one", 2)
         before, began = self.connections(), time.monotonic()
 
         def is_asked():  # a node closes what has been silent for 60 s. A jump in mid-round only puts the next round off
@@ -196,6 +195,8 @@ class Agent(unittest.TestCase):
             return all(count > before.get(end, 0) for end, count in self.connections().items())
         until(is_asked, 10, "each node is asked")
         self.assertEqual(self.connections().keys(), warm)
+        self.assertNotIn("has changed", self.log())  # so a later round must find it
+        self.w.localnet("start", "c1")
         until(lambda: self.w.set_clock(passed_s=41 * int(1 + (time.monotonic() - began) / 2)) or "has changed: envelope" in self.log(), 20,
               "the agent hears of the new envelope")
         self.assertEqual(read_all(self.load("db")), b"a new one")

@@ -91,21 +91,28 @@ int gettimeofday(struct timeval *restrict ret, void *restrict zone)
     return 0;
 }
 
-/* A point in time that a program reckons from our clocks goes to a kernel that has its own: the shift is taken off
- * again. Which clock it was shows in the number: monotonic time is young. */
-int pthread_cond_timedwait(pthread_cond_t *restrict cond, pthread_mutex_t *restrict mutex,
+/* A program computes a deadline from our clocks, but the kernel compares it with its own. So the shift is subtracted
+ * again. Otherwise the library's watch would pause for as long as the clock is ahead. */
+int pthread_cond_clockwait(pthread_cond_t *restrict cond, pthread_mutex_t *restrict mutex, clockid_t id,
                            const struct timespec *restrict until)
 {
-    static int (*real)(pthread_cond_t *, pthread_mutex_t *, clockid_t, const struct timespec *);
+    static typeof(pthread_cond_clockwait) *real;
     if (real == NULL)
         *(void **)&real = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
-    struct timespec now, wall;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    (void)clock_gettime(CLOCK_REALTIME, &wall);
-    /* The nearer of the two: one of them is decades away. */
-    long left_monotonic = until->tv_sec - now.tv_sec, left_wall = until->tv_sec - wall.tv_sec;
-    clockid_t id = labs(left_monotonic) < labs(left_wall) ? CLOCK_MONOTONIC : CLOCK_REALTIME;
+
     struct timespec real_until = *until;
     real_until.tv_sec -= ahead_s(id);
     return real(cond, mutex, id, &real_until);
+}
+
+/* The deadline belongs to the nearer of the two clocks, because the other is decades away. */
+int pthread_cond_timedwait(pthread_cond_t *restrict cond, pthread_mutex_t *restrict mutex,
+                           const struct timespec *restrict until)
+{
+    struct timespec now, wall;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    (void)clock_gettime(CLOCK_REALTIME, &wall);
+    long left_monotonic = until->tv_sec - now.tv_sec, left_wall = until->tv_sec - wall.tv_sec;
+    clockid_t id = labs(left_monotonic) < labs(left_wall) ? CLOCK_MONOTONIC : CLOCK_REALTIME;
+    return pthread_cond_clockwait(cond, mutex, id, until);
 }
