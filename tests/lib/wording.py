@@ -137,6 +137,7 @@ REQUIRES_AT_LEAST = "requires at least"
 OWNER_DID_NOT_SIGN = "did not sign"
 
 # Workloads
+FLEET_NAME = "only a fleet's machines have names"
 WORKLOAD_REVOKED = "the workload is revoked"
 CERTIFICATE_REFUSED = "the certificate of 1 workload (web-1) is refused"
 WORKLOAD_NOT_NAMED = "does not name the workload"

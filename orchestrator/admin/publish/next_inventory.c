@@ -5,6 +5,7 @@
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,17 @@ struct merging {
 };
 
 /* ---- new devices */
+
+/* The status revokes a fleet's machine by its name too, so the workload's revocation would refuse that machine. */
+int next_inventory_check_new_id(const char *id, struct err *err)
+{
+    if (machine_name_is_valid(id))
+        return err_set(err, ERR_DEVICE,
+                       "workload %s cannot be added, because only a fleet's machines have names that end with a dot "
+                       "and 12 hex digits; enrol the host under another name",
+                       id);
+    return 0;
+}
 
 static int check_name_is_unique(struct merging *m, const struct part_row *row, const struct device *d)
 {
@@ -71,9 +83,10 @@ static int check_added(struct merging *m, const struct part_row *row)
     if (row_set_add(&m->aks, row) == ERR_NOMEM || row_set_add(&m->eks, row) == ERR_NOMEM)
         return err_nomem(m->err);
 
-    if (!is_enrolled(m, d.id))
-        m->new_count++;
-    return 0;
+    if (is_enrolled(m, d.id))
+        return 0;
+    m->new_count++;
+    return next_inventory_check_new_id(d.id, m->err);
 }
 
 /* Fills in a hash that is missing. Returns false if both are present and differ. */

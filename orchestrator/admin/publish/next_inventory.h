@@ -27,4 +27,7 @@ struct device_changes {
 MUST_CHECK int next_inventory(const struct document *inventory, const struct device_changes *changes, uint64_t now_ms,
                               uint64_t span_ms, struct buf *ret_text, struct parts **ret_parts, struct err *err);
 
+/* ERR_DEVICE: next_inventory would refuse a new workload with this id. */
+MUST_CHECK int next_inventory_check_new_id(const char *id, struct err *err);
+
 #endif

@@ -294,11 +294,7 @@ class Admit(Case):
     def step_9_no_new_workload_is_named_like_a_fleets_machine(self):
         w, name = self.w, "web.0123456789ab"
         refused = w.on("web-9", "enroll", w.invitation, "--name", name, "--key-only", "--dir", w.etc("web-9"), "--wait", "0", code=2)
-        self.assertIn("only a fleet's machines have names", refused.err)
-
-        line = f"workloads:\n  - {{name: {name}, fingerprint: {w.enroll('web-9', tpm=False)['fingerprint']}}}\n"
-        refused = w.on("alice", "add", "--workloads", name, "--weaker-evidence", name, "--dry-run", stdin=line.encode(), code=2)
-        self.assertIn("only a fleet's machines have names", refused.err)
+        self.assertIn(wording.FLEET_NAME, refused.err)
 
 
 if __name__ == "__main__":

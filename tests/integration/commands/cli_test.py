@@ -290,6 +290,13 @@ class CliTest(unittest.TestCase):
         self.assertIn("workload d1 is already enrolled", done.err)
         self.assertEqual(list(folder.glob("*")), [])
 
+    def test_no_new_id_is_like_the_name_of_a_fleets_machine(self):
+        folder, table, name = self.w.tmp / "fleet", self.w.tmp / "table", "web.0123456789ab"
+        table.write_text(f"{name} {'ab' * 32}\n")
+        for words in (("local", "--id", name, "--out", folder, *self.ca), ("many", table, "--out", folder / "inventory.yaml")):
+            self.assertIn(wording.FLEET_NAME, self.run_cli(3, "device", "enroll", *words, *self.inventory).err)
+            self.assertEqual(list(folder.glob("*")), [])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

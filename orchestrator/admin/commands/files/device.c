@@ -50,6 +50,8 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
         return err_set(err, ERR_DEVICE,
                        "workload %s is already enrolled, but %s does not exist: copy it here, or choose another id", id,
                        certificate);
+
+    TRY(next_inventory_check_new_id(id, err)); /* a second try with another id would reuse this certificate */
     return enroll_new_key(ca_cert, ca_key, id, certificate, key, key_hash, err);
 }
 

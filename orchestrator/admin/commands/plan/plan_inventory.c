@@ -2,7 +2,6 @@
 #include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
-#include "common/evidence/machine_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/join/join_device.h"
@@ -100,13 +99,6 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
                          wanted->name, p->options->path, wanted->name, wanted->name);
         return 0;
     }
-
-    /* The status revokes a fleet's machine by its name too, so the workload's revocation would refuse that machine. */
-    if (!is_listed && machine_name_is_valid(wanted->name))
-        return err_set(b->err, ERR_CONFIG,
-                       "workload %s cannot be added, because only a fleet's machines have names that end with a dot "
-                       "and 12 hex digits; enrol the host under another name",
-                       wanted->name);
 
     if (is_listed && !plan_final_root(p)->root.admits_enrolled_keys &&
         join_device_lacks_certificate(&b->requests, &listed))
