@@ -42,7 +42,7 @@ REWORDED_IF_TYPED = REWORDED | {
     r"Policy (\S+): .* (web-\d)": r"{1}.* can now open \S+ \(policy {0}\)",
     r"Policy (\S+): .* new alternative \d: (?:format|PCR \d+) = \w+": r"Policy {0} accepts the PCR values that each named workload has enrolled with",
     r"Policy (\S+): .*within_s.* 7200\b.*": r"Requests under policy {0} wait up to 2 hours instead of 15 minutes",
-    r"Policy (\S+): approvers people .*/(\w+)\+\w{8}\+.*": r"Policy {0} now accepts a key of {1} ",
+    r"Policy (\S+): approvers people .*example\.net/(\w+)\+.*": r"Policy {0} now accepts a key of {1} ",
 }
 
 # Only these functions can make the text differ from the JSON. Add a case before you add one.
