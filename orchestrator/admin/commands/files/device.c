@@ -23,7 +23,8 @@ struct given {
         OPTION_TEXT(struct given, ca_key, "ca-key", "FILE", "The key of the device CA.")
 
 static const char refusal_notes[] =
-    "The exit code is 3 if the TPM is refused or does not have that key, or if the id is enrolled with other keys.\n\n"
+    "The exit code is 3 if the TPM is refused or does not have that key, or if the id is enrolled with other keys "
+    "or has the form of a fleet machine's name.\n\n"
     "To retire a workload, revoke it with `enfilade revoke ID`, or without a connection with `enfilade document status "
     "--revoke-device ID`. Its id stays in the inventory and cannot be reused. Removing the id requires the signatures "
     "of the root role.";

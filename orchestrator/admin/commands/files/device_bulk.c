@@ -162,8 +162,8 @@ const struct command command_device_enroll_many = {
         "spaces, commas, semicolons or tabs, and write `-` for a missing value. The first row may name the "
         "columns. The table may include workloads that are already enrolled. This command does not verify the "
         "keys, so the signer is responsible for them.",
-    .notes = "The exit code is 3 if an id is enrolled with other keys, or two workloads share a key. Nothing is "
-             "written then.",
+    .notes = "The exit code is 3 if an id is enrolled with other keys, a new id has the form of a fleet machine's "
+             "name, or two workloads share a key. Nothing is written then.",
     .example = "enfilade device enroll many rack-7.txt --network net",
     .run = enroll_many,
 };
