@@ -50,6 +50,7 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes
                     -fno-strict-aliasing -fstack-protector-strong)
+add_compile_options(-fstrict-flex-arrays=3) # so that the last array of a struct has its bounds checked too
 # Messages and documents are unions. Without this, GCC would clear only the member that an initializer names, or the first one.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 add_compile_options(-UNDEBUG) # programming errors end the process in every build
@@ -72,10 +73,11 @@ if(SANITIZE)
   add_compile_options($<$<C_COMPILER_ID:Clang>:-fno-sanitize=function>) # protobuf-c casts the type of its init functions
   add_link_options(-fsanitize=${SANITIZE})
 else()
-  if(NOT CMAKE_C_FLAGS MATCHES "_FORTIFY_SOURCE")
-    add_compile_definitions($<$<CONFIG:Release,MinSizeRel>:_FORTIFY_SOURCE=2>)
-  endif()
   # deploy/archive/pack has the same list.
+  if(CMAKE_BUILD_TYPE MATCHES "Rel" OR CMAKE_C_FLAGS MATCHES "-O[^0]") # glibc's checks need the optimiser
+    add_compile_options("SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3") # Debian's flags have level 2
+  endif()
+  add_compile_options(-fsanitize=bounds -fsanitize-trap=bounds) # a trap needs no runtime library
   add_compile_options(-fstack-clash-protection -ftrivial-auto-var-init=zero)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     add_compile_options(-fcf-protection=full)
