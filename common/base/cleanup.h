@@ -8,8 +8,8 @@
  *
  * Initialise the variable before the first `return` that follows it, and do not jump past it with `goto`.
  *
- * The release runs at the end of the block. Do not use it where that would be later than necessary for a secret that
- * must be wiped, a lock, or an object in an HSM. */
+ * The release runs at the end of the block. So give a secret, a lock or an object in an HSM a block or a function that
+ * ends when it is no longer needed. */
 #ifndef ENFILADE_BASE_CLEANUP_H
 #define ENFILADE_BASE_CLEANUP_H
 

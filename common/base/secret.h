@@ -6,6 +6,7 @@
 #define ENFILADE_BASE_SECRET_H
 
 #include "common/base/bytes.h"
+#include "common/base/cleanup.h"
 
 #define SECRET_MAX (256u * 1024u) /* bytes of one secret */
 #define SECRET_HEAP_BYTES (4u * 1024u * 1024u)
@@ -41,6 +42,7 @@ MUST_CHECK int secret_new(size_t len, struct secret **ret_secret);         /* ze
 MUST_CHECK int secret_copy(struct bytes from, struct secret **ret_secret); /* the caller wipes `from` */
 MUST_CHECK int secret_random(size_t len, struct secret **ret_secret);      /* RAND_priv_bytes */
 void secret_free(struct secret *s);                                        /* wipes; NULL is fine */
+DEFINE_CLEANUP_POINTER(struct secret, secret_free)
 /* Reports that secret_new or secret_new_apart has failed for this length. Returns ERR_NOMEM. */
 int secret_fault(size_t len, struct err *err);
 /* The end of a message about locked memory. Its argument is secret_swap_option(). */

@@ -11,8 +11,6 @@
 #define FILE_MAX 32768u
 #define NUMBER_MAX ((size_t)KEY_TYPE_PUBLIC_MAX)
 
-DEFINE_CLEANUP_POINTER(struct secret, secret_free)
-
 static const struct number {
     CK_ATTRIBUTE_TYPE type;
     const char *name;

@@ -27,8 +27,6 @@
 
 #define KEY_FILE "key.pem"
 
-DEFINE_CLEANUP_POINTER(struct secret, secret_free)
-
 struct connecting {
     const char *key_option, *name_option, *config;
     bool no_passphrase, makes_ca, replaces, json;
