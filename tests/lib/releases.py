@@ -1,5 +1,5 @@
 # releases: builds the programs of an earlier release from its commit, once for each machine.
-"""    old = releases.programs("0.10")         # the directory with enfilade, enfilade-node and the others of that release"""
+"""    old = releases.programs(releases.LAST)     # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
 import hashlib
 import os
@@ -11,9 +11,10 @@ import subprocess
 import cache
 
 COMMITS = dict(line.split() for line in (cache.TOP / "tests/releases").read_text().splitlines() if not line.startswith("#"))
+LAST = list(COMMITS)[-1]
 BUILD = """set -eo pipefail
 git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
-cmake -G Ninja -S . -B build -DCMAKE_C_COMPILER=/usr/bin/gcc -DTESTS=OFF -DCMAKE_BUILD_TYPE=None -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON >/dev/null
+cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON >/dev/null
 ninja --quiet -C build
 find build -name '*.[oa]' -delete"""
 
@@ -42,7 +43,7 @@ def programs(release: str, build_type: str = "None") -> pathlib.Path:
 
     commit = COMMITS.get(release, release)
     script = BUILD.replace("BUILD_TYPE=None", f"BUILD_TYPE={build_type}")
-    recipe = hashlib.sha256(script.encode() + subprocess.check_output(["/usr/bin/gcc", "--version"])).hexdigest()[:16]
+    recipe = hashlib.sha256(script.encode() + subprocess.check_output(["cc", "--version"])).hexdigest()[:16]
     folder = cache.directory("releases") / f"{commit}-{recipe}"
     with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
