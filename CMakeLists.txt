@@ -109,6 +109,10 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CBOR REQUIRED IMPORTED_TARGET libcbor>=0.8)
 if(NOT CLIENT_ONLY)
   pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
+  if(LMDB_VERSION VERSION_GREATER_EQUAL 0.9.90) # the previews of 1.0 have that number
+    message(FATAL_ERROR "Enfilade needs LMDB 0.9, but pkg-config finds ${LMDB_VERSION}. LMDB 1.0 has another file format, so a node could not "
+                        "open its store. Install LMDB 0.9, name the directory of its lmdb.pc in PKG_CONFIG_PATH, and configure an empty directory.")
+  endif()
   pkg_check_modules(P11 REQUIRED IMPORTED_TARGET libp11)
   pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
   pkg_check_modules(P11KIT REQUIRED IMPORTED_TARGET p11-kit-1)

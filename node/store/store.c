@@ -1,9 +1,14 @@
 /* store: LMDB behind the tables of the node. */
 #include "node/store/store.h"
+#include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
+#include "common/base/macros.h"
 #include "node/store/store_crash.h"
 #include "node/store/store_dir.h"
 #include "node/store/store_space.h"
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <lmdb.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -13,6 +18,8 @@
 #include <unistd.h>
 
 #define MIB (1024u * 1024u)
+#define LMDB_MAGIC 0xbeefc0deu
+#define LMDB_PAGE_HEADER_LEN (sizeof(size_t) + 8)
 #define KEY_MAX 511u /* LMDB's own */
 /* LMDB cuts a full page in half unless the new row is the last in it. Each author's entries grow at their own end, so
  * they are spread over databases by the author's name: in one for all, six authors' pages stay half empty. */
@@ -67,7 +74,7 @@ struct store_txn {
 static void note_damage(struct store *s, int mdb_rc)
 {
     if (mdb_rc == MDB_CORRUPTED || mdb_rc == MDB_PAGE_NOTFOUND || mdb_rc == MDB_INVALID || mdb_rc == MDB_INCOMPATIBLE ||
-        mdb_rc == MDB_CURSOR_FULL || mdb_rc == MDB_PAGE_FULL || mdb_rc == MDB_VERSION_MISMATCH)
+        mdb_rc == MDB_CURSOR_FULL || mdb_rc == MDB_PAGE_FULL)
         atomic_store(&s->damage, mdb_rc);
 }
 
@@ -100,6 +107,26 @@ static int storage_error(struct store *s, int mdb_rc, const char *what, struct e
     return err_set(err, ERR_STORAGE, "%s: %s: %s", s->path, what, mdb_strerror(mdb_rc));
 }
 
+/* LMDB calls a file of another format invalid, like one that is damaged. Its magic number then follows a page header of
+ * another size: 12 bytes on 32-bit CPUs, 16 on 64-bit ones, and 24 in LMDB 1.0. */
+static bool has_other_format(const struct store *s, int mdb_rc)
+{
+    if (mdb_rc != MDB_INVALID)
+        return mdb_rc == MDB_VERSION_MISMATCH;
+
+    char path[PATH_MAX];
+    uint32_t words[16] = {};
+    (void)snprintf(path, sizeof(path), "%s/data.mdb", s->path);
+    CLEANUP(descriptor_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (read(fd, words, sizeof(words)) != sizeof(words))
+        return false;
+
+    for (size_t i = 0; i < COUNT_OF(words); i++)
+        if (words[i] == LMDB_MAGIC)
+            return i * sizeof(words[0]) != LMDB_PAGE_HEADER_LEN;
+    return false;
+}
+
 static int open_env(struct store *s, bool read_only, struct err *err)
 {
     int rc = mdb_env_create(&s->env);
@@ -110,6 +137,12 @@ static int open_env(struct store *s, bool read_only, struct err *err)
     /* No MDB_NOSYNC, MDB_NOMETASYNC, MDB_WRITEMAP: a commit returns when the disk has it. */
     if (rc == 0)
         rc = GUARDED(mdb_env_open(s->env, s->path, MDB_NOTLS | (read_only ? MDB_RDONLY : 0u), 0600));
+    if (has_other_format(s, rc))
+        return err_set(err, ERR_CONFIG,
+                       "%s: the store's file format is not that of this program's %s (%s). Keep the directory. Run the "
+                       "build that wrote it, or convert it with `mdb_dump -a` from that build's LMDB and `mdb_load` "
+                       "from this one's",
+                       s->path, mdb_version(NULL, NULL, NULL), mdb_strerror(rc));
     if (rc != 0)
         return storage_error(s, rc, "cannot be opened", err);
     return 0;

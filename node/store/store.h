@@ -56,8 +56,8 @@ struct store;
 struct store_txn;
 
 /* The folder belongs to the caller's uid with mode 0700, or is made so; one process at a time opens it for writing.
- * ERR_STORAGE, ERR_INTEGRITY (store_damage), ERR_NOMEM; ERR_CONFIG: a later release wrote it, and it is left as it is.
- */
+ * ERR_STORAGE, ERR_INTEGRITY (store_damage), ERR_NOMEM; ERR_CONFIG: a later release or another version of LMDB wrote
+ * it, and it is left as it is. */
 MUST_CHECK int store_open(const char *folder, size_t map_bytes, bool read_only, struct store **ret, struct err *err);
 uint64_t store_version(const struct store *s); /* that it had when it was opened */
 void store_close(struct store *s);

@@ -194,6 +194,37 @@ static void a_later_releases_store_is_refused_and_left_alone(void **state)
     buf_done(&after);
 }
 
+static void refuses_and_keeps(struct bytes content)
+{
+    CLEANUP(buf_done) struct buf after = {};
+    put_file(content);
+    assert_int_equal(start(), ERR_CONFIG);
+    assert_int_equal(store_open(folder, MAP, true, &s, &err), ERR_CONFIG);
+    assert_int_equal(file_read(data, MAP, &after, &err), 0);
+    assert_true(bytes_equal(content, buf_view(&after)));
+}
+
+static void a_store_of_another_format_is_not_called_damaged(void **)
+{
+    constexpr size_t header_len = sizeof(size_t) + 8;
+    constexpr size_t at_version = header_len + 4;
+    CLEANUP(buf_done) struct buf other = {.max = original.len};
+    buf_put(&other, buf_view(&original));
+
+    other.p[at_version] ^= 2;
+    refuses_and_keeps(buf_view(&other));
+
+    /* In LMDB 1.0, a transaction's number follows the page's. */
+    memmove(other.p + 16, other.p + 8, PAGE - 16);
+    memset(other.p + 8, 0, 8);
+    refuses_and_keeps(buf_view(&other));
+
+    memcpy(other.p, original.p, PAGE);
+    memset(other.p, 0, header_len);
+    put_file(buf_view(&other));
+    assert_int_equal(start(), ERR_INTEGRITY);
+}
+
 /* 1: the guard ended it. */
 static unsigned start_on(struct bytes content)
 {
@@ -242,6 +273,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_migration_survives_a_kill_at_any_write),
                                        cmocka_unit_test(a_later_releases_store_is_refused_and_left_alone),
+                                       cmocka_unit_test(a_store_of_another_format_is_not_called_damaged),
                                        cmocka_unit_test(no_damaged_page_ends_in_a_bare_signal),
                                        cmocka_unit_test(a_crash_of_our_own_blames_no_store)};
     return cmocka_run_group_tests(tests, setup, teardown);

@@ -11,6 +11,7 @@ enf_test(builds.linking PYTHON linking_test.py UNSANITIZED LABELS embedding TIME
 enf_test(builds.python PYTHON python_test.py LABELS embedding TIMEOUT 400 ENV ${env})
 enf_test(builds.go PYTHON go_test.py LABELS embedding TIMEOUT 900 ENV ${env})
 enf_test(builds.install PYTHON install_test.py UNSANITIZED LABELS embedding TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(builds.lmdb PYTHON lmdb_test.py UNSANITIZED TIMEOUT 200)
 enf_test(builds.once PYTHON once_test.py UNSANITIZED TIMEOUT 400)
 enf_test(builds.archive PYTHON archive_test.py UNSANITIZED TIMEOUT 3600 ENV ENFILADE_LONG=${LONG} PROPERTIES SKIP_RETURN_CODE 77)
 if(LONG)
