@@ -13,15 +13,31 @@ static int scan(struct bytes text, bool typed, const char *source, struct err *e
     return rc == 0 ? 0 : err_set(err, rc, "%s: %s", source, inner.text);
 }
 
-static int load(struct bytes text, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
+/* Perhaps it is another program's: adds what the file says of itself. */
+static void say_kind(struct bytes plain, struct err *err)
+{
+    char kind[40] = "";
+    const struct yaml_claim claim = {"enfilade", kind, sizeof(kind)};
+    size_t n = err != NULL ? strlen(err->text) : 0;
+    if (n == 0)
+        return;
+    if (yaml_scan_claims(plain, true, &claim, 1, NULL) == 0 && kind[0] != '\0')
+        (void)snprintf(err->text + n, sizeof(err->text) - n, " (the file declares its type as %s)", kind);
+}
+
+static int load(struct bytes text, bool typed, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
                 struct err *err)
 {
     struct trace t = {0};
     cyaml_config_t config = yaml_trace_config(&t);
     cyaml_data_t *data = NULL;
     cyaml_err_t code = cyaml_load_data(text.p, text.len, &config, schema, &data, NULL);
-    if (code != CYAML_OK)
-        return yaml_trace_fail(&t, code, schema, text, source, err);
+    if (code != CYAML_OK) {
+        const int rc = yaml_trace_fail(&t, code, schema, text, source, err);
+        if (typed && code == CYAML_ERR_INVALID_KEY)
+            say_kind(text, err);
+        return rc;
+    }
     if (data == NULL)
         return err_set(err, ERR_FORMAT, "%s: line 1: the text is empty", source);
     *ret_data = data;
@@ -32,7 +48,7 @@ int yaml_load_signed(struct bytes text, const char *source, const cyaml_schema_v
                      struct err *err)
 {
     TRY(scan(text, false, source, err));
-    return load(text, source, schema, ret_data, err);
+    return load(text, false, source, schema, ret_data, err);
 }
 
 static int load_typed(struct buf *plain, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
@@ -40,19 +56,7 @@ static int load_typed(struct buf *plain, const char *source, const cyaml_schema_
 {
     TRY(scan(buf_view(plain), true, source, err));
     TRY(yaml_typed_drop_nulls(plain, schema, err));
-    return load(buf_view(plain), source, schema, ret_data, err);
-}
-
-/* Perhaps it is another program's: adds what the file says of itself. */
-static void say_kind(struct bytes plain, struct err *err)
-{
-    char kind[40] = "";
-    const struct yaml_claim claim = {"enfilade", kind, sizeof(kind)};
-    size_t n = err != NULL ? strlen(err->text) : 0;
-    if (n == 0 || strstr(err->text, ": unknown key; ") == NULL)
-        return;
-    if (yaml_scan_claims(plain, true, &claim, 1, NULL) == 0 && kind[0] != '\0')
-        (void)snprintf(err->text + n, sizeof(err->text) - n, " (the file declares its type as %s)", kind);
+    return load(buf_view(plain), true, source, schema, ret_data, err);
 }
 
 int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
@@ -62,8 +66,6 @@ int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t 
     struct err inner = {0};
     int rc = normalize_text(text, &plain, NULL, &inner);
     rc = rc == 0 ? load_typed(&plain, source, schema, ret_data, err) : err_set(err, rc, "%s: %s", source, inner.text);
-    if (rc == ERR_FORMAT)
-        say_kind(buf_view(&plain), err);
     buf_done(&plain);
     if (rc != ERR_FORMAT && rc != ERR_TOO_LONG)
         return rc;

@@ -117,6 +117,13 @@ static int check_inventory(const struct shelf *s, const struct document *held, c
 
 /* ERR_THRESHOLD means that d takes back what only the root role may take back. The status key is online, so it is the
  * easiest one to steal, and must not be able to lift a revocation or a halt. */
+static int check_status(const struct shelf *s, const struct document *last, const struct document *d, struct err *err)
+{
+    struct err what = {};
+    const int rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &what);
+    return rc == 0 ? 0 : err_set(err, rc, "%s%s", what.text, rc == ERR_THRESHOLD ? ": " SUCCESSION_ONLY_ROOT : "");
+}
+
 static int check_succession(const struct offer *o, const struct document *d)
 {
     const struct shelf *s = o->s;
@@ -130,7 +137,7 @@ static int check_succession(const struct offer *o, const struct document *d)
     else if (d->type == DOCUMENT_INVENTORY)
         rc = check_inventory(s, held, last, d, &why);
     else if (last != NULL)
-        rc = succession_status(last, d, shelf_root_of(s, last), &shelf_root(s)->root, &why);
+        rc = check_status(s, last, d, &why);
 
     const bool checks_clock =
         d->type == DOCUMENT_STATUS && last != NULL && !shelf_is_exempt(s, SHELF_FOLLOWS_CLOCK_RESETS);

@@ -23,8 +23,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define ONLY_ROOT "only with the signatures of the root role's threshold"
-
 /* ---- status */
 
 static bool has_revocation(const struct status *s, const struct revocation *v)
@@ -70,10 +68,9 @@ static int check_entry(const struct document *next, const struct status_entry *e
     const struct status_entry *n = status_find_entry(&next->status, e->type, bytes_str(e->name));
     bool policy = e->type == DOCUMENT_POLICY;
     if (n == NULL && !may_have_row(next, e->name) && !status_halts(next, BYTES_NONE, bytes_str(e->name)))
-        return err_set(err, ERR_THRESHOLD, "does not name policy %s any more and does not halt it: " ONLY_ROOT,
-                       e->name);
+        return err_set(err, ERR_THRESHOLD, "does not name policy %s any more and does not halt it", e->name);
     if (n != NULL && n->version < e->version)
-        return err_set(err, ERR_THRESHOLD, "names version %llu of %s %s after version %llu: " ONLY_ROOT,
+        return err_set(err, ERR_THRESHOLD, "names version %llu of %s %s after version %llu",
                        (unsigned long long)n->version, policy ? "policy" : "the",
                        policy ? e->name : document_type_name(e->type), (unsigned long long)e->version);
     return 0;
@@ -89,7 +86,7 @@ static int keeps_device(void *arg, const char *id)
     const struct keeping *k = arg;
     if (revoked_check_device(k->next, bytes_str(id), NULL) != 0)
         return 0;
-    return err_set(k->err, ERR_THRESHOLD, "drops the revocation of workload %s: " ONLY_ROOT, id);
+    return err_set(k->err, ERR_THRESHOLD, "drops the revocation of workload %s", id);
 }
 
 static int keeps_withdrawal(void *arg, const struct withdrawal *w)
@@ -98,8 +95,7 @@ static int keeps_withdrawal(void *arg, const struct withdrawal *w)
     uint64_t least = 0;
     if (revoked_least_generation(k->next, w->owner, w->envelope, &least, NULL) != 0 || least >= w->least_generation)
         return 0;
-    return err_set(k->err, ERR_THRESHOLD, "drops the withdrawal of envelope %s: " ONLY_ROOT,
-                   hex_text(BYTES_OF(w->envelope)).text);
+    return err_set(k->err, ERR_THRESHOLD, "drops the withdrawal of envelope %s", hex_text(BYTES_OF(w->envelope)).text);
 }
 
 static int check_parts(const struct document *last, struct keeping *k)
@@ -107,7 +103,7 @@ static int check_parts(const struct document *last, struct keeping *k)
     const struct revoked_visits visits = {keeps_device, keeps_withdrawal, k};
     int rc = revoked_each_in_parts(last, k->next, &visits, NULL);
     if (rc == ERR_DOCUMENTS && k->next->parts == NULL)
-        return err_set(k->err, ERR_THRESHOLD, "drops the parts with revocations and withdrawals: " ONLY_ROOT);
+        return err_set(k->err, ERR_THRESHOLD, "drops the parts with revocations and withdrawals");
     return rc == ERR_DOCUMENTS ? 0 : rc;
 }
 
@@ -121,13 +117,13 @@ static int check_lists(const struct document *last, const struct document *next,
             TRY(keeps_device(&k, v->id));
         if (v->kind == REVOKED_DEVICE || has_revocation(b, v))
             continue;
-        return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, revoked_kind_name(v->kind),
+        return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s", revoked_kind_name(v->kind),
                        v->kind >= REVOKED_CHAIN ? hex_text(BYTES_OF(v->hash)).text : v->id);
     }
     for (size_t i = 0; i < a->halt_count; i++)
         if (!has_halt(b, &a->halts[i]) && !may_have_row(next, a->halts[i].policy) && !mutant("STICKY_HALTS")) {
             const struct halt *h = &a->halts[i];
-            return err_set(err, ERR_THRESHOLD, "drops the halt of %s %s: " ONLY_ROOT,
+            return err_set(err, ERR_THRESHOLD, "drops the halt of %s %s",
                            h->network           ? "the"
                            : h->node[0] != '\0' ? "node"
                                                 : "policy",
@@ -146,7 +142,7 @@ int succession_status(const struct document *last, const struct document *next, 
     /* A lower level would switch off rules in the programs of release 0.10. Stored histories may lower one below 5. */
     const unsigned level = last->status.written_level;
     if (level >= 5 && next->status.written_level < level)
-        return err_set(err, ERR_THRESHOLD, "lowers the level: " ONLY_ROOT);
+        return err_set(err, ERR_THRESHOLD, "lowers the level");
 
     for (size_t i = 0; i < last->status.document_count; i++)
         if (succession_binds(then, now, last->status.documents[i].type))
@@ -163,7 +159,7 @@ int succession_clock(const struct document *last, const struct document *next, s
 {
     if (next->status.clock_resets == last->status.clock_resets || mutant("RESET_NEEDS_ROOT"))
         return 0;
-    return err_set(err, ERR_THRESHOLD, "resets the clock: " ONLY_ROOT);
+    return err_set(err, ERR_THRESHOLD, "resets the clock: " SUCCESSION_ONLY_ROOT);
 }
 
 /* ---- roster */
@@ -271,9 +267,10 @@ static int keeps_revoked(void *arg, const struct device *was)
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(was->id, is.id) == 0) ||
         revoked_check_device(f->status, bytes_str(was->id), NULL) != ERR_REVOKED)
         return 0;
-    return err_set(f->err, ERR_THRESHOLD,
-                   "workload %s is revoked and must stay in the inventory with its key: it can be removed " ONLY_ROOT,
-                   was->id);
+    return err_set(
+        f->err, ERR_THRESHOLD,
+        "workload %s is revoked and must stay in the inventory with its key: it can be removed " SUCCESSION_ONLY_ROOT,
+        was->id);
 }
 
 int succession_revoked(const struct document *last, const struct document *next, const struct document *status,
@@ -288,15 +285,15 @@ int succession_revoked(const struct document *last, const struct document *next,
 static int check_steps(const struct device *was, const struct device *is, struct err *err)
 {
     if (is == NULL)
-        return err_set(
-            err, ERR_THRESHOLD,
-            "workload %s is missing; to retire it, revoke it: an id can be removed from the inventory " ONLY_ROOT,
-            was->id);
+        return err_set(err, ERR_THRESHOLD,
+                       "workload %s is missing; to retire it, revoke it: an id can be removed from the "
+                       "inventory " SUCCESSION_ONLY_ROOT,
+                       was->id);
     if (!has_hardware(was) && has_hardware(is))
-        return err_set(
-            err, ERR_THRESHOLD,
-            "workload %s had no hardware before; enrol it under a new id: hardware can be added to this id " ONLY_ROOT,
-            was->id);
+        return err_set(err, ERR_THRESHOLD,
+                       "workload %s had no hardware before; enrol it under a new id: hardware can be added to this "
+                       "id " SUCCESSION_ONLY_ROOT,
+                       was->id);
     return 0;
 }
 

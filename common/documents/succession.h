@@ -4,6 +4,8 @@
 
 #include "common/documents/document.h"
 
+#define SUCCESSION_ONLY_ROOT "only with the signatures of the root role's threshold"
+
 /* Do versions that were named under the root `then` still bind under `now`? Not when the holders of then cannot reach
  * the threshold of now: nothing that they signed comes back, and their successors begin anew. type: one that a status
  * names. */
@@ -11,7 +13,8 @@ bool succession_binds(const struct root *then, const struct root *now, enum docu
 
 /* The versions that a status names only grow, and a policy that it names no more is halted. Revocations and halts are
  * sticky, and so is the least generation of an envelope. `then`: the root that `last` names, `now`: the one in force.
- * ERR_THRESHOLD: the text names what `next` takes back; only the root threshold may. */
+ * ERR_THRESHOLD: only the root threshold may take it back. The text only says what `next` does, as in "drops the halt
+ * of node n1". */
 MUST_CHECK int succession_status(const struct document *last, const struct document *next, const struct root *then,
                                  const struct root *now, struct err *err);
 

@@ -90,15 +90,13 @@ static unsigned measure(struct vault *v)
 /* ---- profiles */
 
 /* Most attempts fail only because they are in the wrong dialect. The one that got furthest shows the real obstacle. */
-static unsigned progress_of(const struct err *why)
+static enum probe_progress progress_of(struct probe_trace_failure f, const struct dialect *d)
 {
-    if (why->code == 0)
-        return 0;
-    if (strstr(why->text, "C_UnwrapKey") != NULL && strstr(why->text, "CKA_VALUE_LEN") != NULL)
-        return 1; /* that attribute was a guess */
-    if (strstr(why->text, PROBE_TRACE_MARK) != NULL)
-        return 4;
-    return strstr(why->text, "C_DeriveKey (ECDH)") != NULL ? 2 : 3;
+    if (f.has_attribute && f.call == PROBE_TRACE_UNWRAP && f.attribute == CKA_VALUE_LEN)
+        return PROBE_GUESS_REFUSED;
+    if (f.has_attribute)
+        return PROBE_ATTRIBUTE_REFUSED;
+    return f.call == PROBE_TRACE_DERIVE && f.mechanism == d->ecdh ? PROBE_ECDH_FAILED : PROBE_LATER_STEP_FAILED;
 }
 
 static void try_tags(struct vault *v, struct probe_profile *p)
@@ -107,10 +105,17 @@ static void try_tags(struct vault *v, struct probe_profile *p)
         struct err why = {0};
         v->p.dialect.tag_profile = tag;
         const bool is_telling = tag == v->p.dialect.profile || tag == DERIVE_TAG_PROFILE_MAX;
-        if (canary_release(v, &why) == 0)
+        (void)probe_trace_take_failure(); /* of an earlier attempt */
+        if (canary_release(v, &why) == 0) {
             p->tags |= 1u << tag;
-        else if (is_telling && progress_of(&why) > progress_of(&p->why))
+            continue;
+        }
+
+        const enum probe_progress progress = progress_of(probe_trace_take_failure(), &v->p.dialect);
+        if (is_telling && progress > p->progress) {
+            p->progress = progress;
             p->why = why;
+        }
     }
 }
 

@@ -22,6 +22,15 @@ struct probe_options {
 #define PROBE_UNENFORCED_MAX 2
 #define PROBE_MODEL_MAX 256
 
+/* How much a failed attempt says about the token, the least first. */
+enum probe_progress {
+    PROBE_NOT_FAILED,
+    PROBE_GUESS_REFUSED, /* CKA_VALUE_LEN in the template for unwrapping, which only some tokens want */
+    PROBE_ECDH_FAILED,
+    PROBE_LATER_STEP_FAILED,
+    PROBE_ATTRIBUTE_REFUSED,
+};
+
 struct probe {
     char tokens[PKCS11_SLOTS_MAX][PKCS11_SLOTS_URI_MAX];
     char models[PKCS11_SLOTS_MAX][PROBE_MODEL_MAX]; /* the maker, model and firmware of each */
@@ -31,8 +40,9 @@ struct probe {
     struct probe_profile {
         unsigned tags; /* bit n is set if the profile works with tag_profile n */
         struct dialect dialect;
-        unsigned per_second; /* derivations, in one session */
-        struct err why;      /* why the profile does not work */
+        unsigned per_second;          /* derivations, in one session */
+        struct err why;               /* why the profile does not work */
+        enum probe_progress progress; /* of that attempt */
     } profile[DERIVE_PROFILE_MAX + 1];
     bool has_ed25519, is_softhsm;
     struct err why_no_ed25519;

@@ -2,7 +2,6 @@
 #include "common/base/cleanup.h"
 #include "node/tokend/keys.h"
 #include "node/tokend/probe.h"
-#include "node/tokend/probe_trace.h"
 #include "node/tokend/waiver.h"
 #include <jansson.h>
 #include <stdio.h>
@@ -99,7 +98,7 @@ static bool is_tested(const struct probe *p)
 static bool refuses_attribute(const struct probe *p)
 {
     for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
-        if (p->profile[i].tags == 0 && strstr(p->profile[i].why.text, PROBE_TRACE_MARK) != NULL)
+        if (p->profile[i].tags == 0 && p->profile[i].progress == PROBE_ATTRIBUTE_REFUSED)
             return true;
     return p->config.accept != 0;
 }

@@ -7,7 +7,7 @@
 
 /* clang-format off */
 #define NAMED(name) {CKA_##name, "CKA_" #name}
-static const struct {
+static const struct suspect {
     CK_ATTRIBUTE_TYPE type;
     const char *name;
 } suspects[] = { /* the least essential first */
@@ -18,7 +18,7 @@ static const struct {
 /* clang-format on */
 
 struct call {
-    enum { CALL_GENERATE, CALL_DERIVE, CALL_UNWRAP } kind;
+    enum probe_trace_call kind;
     CK_SESSION_HANDLE session;
     CK_MECHANISM *mechanism;
     CK_OBJECT_HANDLE key;
@@ -30,6 +30,7 @@ struct call {
 static CK_FUNCTION_LIST *module, traced;
 static CK_RV refusal; /* of the last call */
 static char explanation[64];
+static struct probe_trace_failure failure;
 
 static void copy_template(const CK_ATTRIBUTE *at, CK_ULONG count, struct template *ret)
 {
@@ -41,9 +42,9 @@ static void copy_template(const CK_ATTRIBUTE *at, CK_ULONG count, struct templat
 static CK_RV perform(struct call *c, CK_OBJECT_HANDLE *ret, CK_OBJECT_HANDLE *ret_public)
 {
     struct template *t = c->of;
-    if (c->kind == CALL_DERIVE)
+    if (c->kind == PROBE_TRACE_DERIVE)
         return module->C_DeriveKey(c->session, c->mechanism, c->key, t->at, t->count, ret);
-    if (c->kind == CALL_UNWRAP)
+    if (c->kind == PROBE_TRACE_UNWRAP)
         return module->C_UnwrapKey(c->session, c->mechanism, c->key, c->wrapped, c->wrapped_len, t->at, t->count, ret);
     return module->C_GenerateKeyPair(c->session, c->mechanism, t[1].at, t[1].count, t->at, t->count, ret_public, ret);
 }
@@ -67,18 +68,18 @@ static bool works_without(struct call *c, CK_ATTRIBUTE_TYPE type)
 }
 
 /* Omits each attribute alone. A module may refuse several, so it then omits more and more, and names the last. */
-static const char *find_refused(const struct call *failed)
+static const struct suspect *find_refused(const struct call *failed)
 {
     for (size_t i = 0; i < COUNT_OF(suspects); i++) {
         struct call c = *failed;
         if (works_without(&c, suspects[i].type))
-            return suspects[i].name;
+            return &suspects[i];
     }
 
     struct call c = *failed;
     for (size_t i = 0; i < COUNT_OF(suspects); i++)
         if (works_without(&c, suspects[i].type))
-            return suspects[i].name;
+            return &suspects[i];
     return NULL;
 }
 
@@ -93,18 +94,31 @@ static CK_RV trace(struct call *c, const CK_ATTRIBUTE *at, CK_ULONG count, CK_OB
 {
     copy_template(at, count, &c->of[0]);
     const CK_RV rv = perform(c, ret, ret_public);
-    const char *name = is_about_template(rv) ? find_refused(c) : NULL;
+    const struct suspect *refused = is_about_template(rv) ? find_refused(c) : NULL;
 
-    refusal = name != NULL ? rv : CKR_OK;
-    if (name != NULL)
-        (void)snprintf(explanation, sizeof(explanation), PROBE_TRACE_MARK "%s", name);
+    refusal = refused != NULL ? rv : CKR_OK;
+    failure = (struct probe_trace_failure){};
+    if (rv != CKR_OK)
+        failure = (struct probe_trace_failure){.call = c->kind, .mechanism = c->mechanism->mechanism};
+    if (refused != NULL) {
+        failure.has_attribute = true;
+        failure.attribute = refused->type;
+        (void)snprintf(explanation, sizeof(explanation), ", because of the attribute %s", refused->name);
+    }
     return rv;
+}
+
+struct probe_trace_failure probe_trace_take_failure(void)
+{
+    const struct probe_trace_failure last = failure;
+    failure = (struct probe_trace_failure){};
+    return last;
 }
 
 static CK_RV generate(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_ATTRIBUTE *public, CK_ULONG public_count,
                       CK_ATTRIBUTE *at, CK_ULONG count, CK_OBJECT_HANDLE *ret_public, CK_OBJECT_HANDLE *ret)
 {
-    struct call c = {.kind = CALL_GENERATE, .session = s, .mechanism = m};
+    struct call c = {.kind = PROBE_TRACE_GENERATE, .session = s, .mechanism = m};
     copy_template(public, public_count, &c.of[1]);
     return trace(&c, at, count, ret, ret_public);
 }
@@ -112,14 +126,14 @@ static CK_RV generate(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_ATTRIBUTE *public
 static CK_RV derive(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *at, CK_ULONG count,
                     CK_OBJECT_HANDLE *ret)
 {
-    struct call c = {.kind = CALL_DERIVE, .session = s, .mechanism = m, .key = key};
+    struct call c = {.kind = PROBE_TRACE_DERIVE, .session = s, .mechanism = m, .key = key};
     return trace(&c, at, count, ret, NULL);
 }
 
 static CK_RV unwrap(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE key, CK_BYTE *wrapped, CK_ULONG len,
                     CK_ATTRIBUTE *at, CK_ULONG count, CK_OBJECT_HANDLE *ret)
 {
-    struct call c = {.kind = CALL_UNWRAP, .session = s, .mechanism = m, .key = key, .wrapped_len = len};
+    struct call c = {.kind = PROBE_TRACE_UNWRAP, .session = s, .mechanism = m, .key = key, .wrapped_len = len};
     c.wrapped = wrapped;
     return trace(&c, at, count, ret, NULL);
 }

@@ -7,8 +7,16 @@
 
 #include "node/tokend/pkcs11.h"
 
-#define PROBE_TRACE_MARK ", because of the attribute " /* in an error's text, followed by a name such as CKA_SIGN */
-
 extern const struct pkcs11_tracer probe_trace; /* for one module */
+
+struct probe_trace_failure {
+    enum probe_trace_call { PROBE_TRACE_NONE, PROBE_TRACE_GENERATE, PROBE_TRACE_DERIVE, PROBE_TRACE_UNWRAP } call;
+    CK_MECHANISM_TYPE mechanism;
+    bool has_attribute; /* the call works without `attribute` */
+    CK_ATTRIBUTE_TYPE attribute;
+};
+
+/* Returns how the last call that made a key has failed, and forgets it. It is all zeros if that call has succeeded. */
+struct probe_trace_failure probe_trace_take_failure(void);
 
 #endif

@@ -401,8 +401,8 @@ static void check_lift(const struct change *c, const struct loader *live, struct
     if (rc == ERR_THRESHOLD)
         change_words_add(w, WORDS_WEAKER,
                          "The status has changed since this was planned. The signer service keeps what is new, but a "
-                         "stolen status key could omit it, because the status to sign %.*s.",
-                         (int)strcspn(why.text, ":"), why.text);
+                         "stolen status key could omit it, because the status to sign %s.",
+                         why.text);
 }
 
 int change_impact(const struct change *c, size_t phases_done, const struct loader *live, struct change_words *w,
