@@ -385,20 +385,38 @@ static int put_document(struct writer *w)
     return buf_ok(&w->out->text) ? 0 : fail(w->err, top->end_mark, "the document is too long");
 }
 
-int draft_convert(struct bytes text, struct draft *ret, struct err *err)
+static int put_part(struct writer *w)
+{
+    const yaml_node_t *top = yaml_document_get_root_node(&w->tree);
+    return top != NULL ? put_node(w, top, BYTES_NONE, 0) : 0;
+}
+
+static int convert(struct bytes text, int (*put)(struct writer *w), struct draft *ret, struct err *err)
 {
     struct writer w = {.source = text, .out = ret, .err = err};
     buf_init(&ret->text, DOCUMENT_MAX);
     buf_init(&ret->places, sizeof(struct draft_position) * DOCUMENT_MAX);
-    if (!bytes_contain(text, "enfilade"))
-        return ERR_NOT_FOUND;
 
     TRY(check_characters(text, err));
     TRY(read_yaml(text, NULL, err));
     TRY(read_yaml(text, &w.tree, err));
 
-    int rc = put_document(&w);
+    int rc = put(&w);
     yaml_document_delete(&w.tree);
+    return rc;
+}
+
+int draft_convert(struct bytes text, struct draft *ret, struct err *err)
+{
+    *ret = (struct draft){};
+    return bytes_contain(text, "enfilade") ? convert(text, put_document, ret, err) : ERR_NOT_FOUND;
+}
+
+int draft_check_part(struct bytes text, struct err *err)
+{
+    struct draft converted = {};
+    const int rc = convert(text, put_part, &converted, err);
+    draft_done(&converted);
     return rc;
 }
 

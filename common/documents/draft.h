@@ -21,6 +21,9 @@ struct draft {
  * too. Errors: ERR_NOT_FOUND if the text does not claim to be a document; ERR_CONFIG ("line N…: …"), ERR_NOMEM. */
 MUST_CHECK int draft_convert(struct bytes text, struct draft *ret, struct err *err);
 void draft_done(struct draft *d);
+/* Checks a file that will become part of a draft, so that an error gives the place in that file. Errors: ERR_CONFIG
+ * ("line N…: …"), ERR_NOMEM. */
+MUST_CHECK int draft_check_part(struct bytes text, struct err *err);
 /* Refuses a draft that has a comment of signed_lines.h. Dropping it would change the document, and keeping it would let
  * a comment take effect. draft_convert checks this for every type but a policy. Errors: ERR_CONFIG. */
 MUST_CHECK int draft_check_comments(struct bytes text, struct bytes type, struct err *err);

@@ -317,6 +317,9 @@ class Fitted(Case):
                                  ("--fleet fleet-2.pem --fleet none", "none"), ("--fleet fleet-2.pem --workloads web-1", "combined"),
                                  ("--fleet fleet-2.pem --networks everywhere", "nothing was written")):
             self.assertIn(words, write(arguments, 2))
+        self.fleet.run("alice", r"printf '# The image\n\nevidence:\n\tformat: tpm2\n' >tab.yaml")
+        for arguments in ("--fleet fleet-2.pem", "--defaults --workloads '*'"):
+            self.assertRegex(write(f"{arguments} --evidence tab.yaml", 2), r"tab\.yaml: line 4\b.*tab")
         self.assertIn("as web/", self.fleet.run("alice", "enfilade policy new --owners web --fleet none", code=2).err)
 
     def step_4_files_with_sorted_keys_change_nothing(self):

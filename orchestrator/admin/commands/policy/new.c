@@ -348,6 +348,8 @@ static int add_evidence(const char *path, struct answers *a, struct err *err)
     TRY(cli_value(normalize_text(buf_view(&file), &text, NULL, err), err));
     if (text.len == 0 || memmem(text.p, text.len, "evidence:", 9) == NULL)
         return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one", path);
+    if (draft_check_part(buf_view(&text), err) != 0)
+        return err_wrap(err, ERR_USAGE, "%s", path);
 
     buf_str(&text, "\n");
     if (a->network.is_connected)

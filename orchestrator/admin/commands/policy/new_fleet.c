@@ -94,8 +94,10 @@ static int read_evidence(struct fleet *f, struct err *err)
     buf_printf(&text, "enfilade: policy/v1\nall:\n%.*s", PRINTF_BYTES(f->order->evidence));
 
     CLEANUP(draft_done) struct draft converted = {0};
-    if (!buf_ok(&text) || draft_convert(buf_view(&text), &converted, &(struct err){0}) != 0)
-        return err_set(err, ERR_USAGE, "--evidence: this is not YAML as `enfilade policy reference` prints it");
+    if (!buf_ok(&text))
+        return err_set(err, ERR_USAGE, "--evidence makes the policy too long");
+    if (draft_convert(buf_view(&text), &converted, err) != 0)
+        return err_wrap(err, ERR_USAGE, "--evidence, as part of the policy");
 
     f->evidence = policy_body_tree(buf_view(&converted.text));
     return f->evidence != NULL ? 0 : err_nomem(err);
