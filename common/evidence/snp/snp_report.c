@@ -107,14 +107,13 @@ static const struct snp_product *product_of(uint8_t family, uint8_t model)
         return &snp_products[SNP_MILAN];
     if (family == FAMILY_MILAN && (model <= 0x1f || (model >= 0xa0 && model <= 0xaf)))
         return &snp_products[SNP_GENOA];
-    return family == FAMILY_TURIN && model <= 0x11 ? &snp_products[SNP_TURIN] : NULL;
+    return family == FAMILY_TURIN && model <= 0x1f ? &snp_products[SNP_TURIN] : NULL;
 }
 
 /* Venice's TCB has neither a boot loader nor microcode. Source of the models: the library virtee/sev. */
 static bool is_venice(uint8_t family, uint8_t model)
 {
-    return family == FAMILY_TURIN &&
-           ((model >= 0x50 && model <= 0x57) || (model >= 0x90 && model <= 0xaf) || (model >= 0xc0 && model <= 0xc7));
+    return family == FAMILY_TURIN && ((model >= 0x50 && model <= 0x5f) || (model >= 0xc0 && model <= 0xcf));
 }
 
 static void read_tcbs(struct verification *q, struct bytes data, json_t *to, struct snp_report *r)

@@ -98,7 +98,12 @@ class Snp(Case):
         self.gives("policy", "snp", made("snp", ca=TESTERS, product="Milan", fields={0x189: b"\xb0"}), "accept_unknown: [cpu-19-b0]", words="Milan")
 
     def test_venice_is_refused_by_name(self):
-        self.gives("format", "snp", made("snp", ca=TESTERS, product="Turin", fields={0x189: b"\x50"}), "accept_unknown: [cpu-1a-50]", words="Venice")
+        for model in (0x50, 0x5f, 0xc0, 0xcf):
+            self.gives("format", "snp", made("snp", ca=TESTERS, product="Turin", fields={0x189: bytes([model])}),
+                       f"accept_unknown: [cpu-1a-{model:x}]", words="Venice")
+
+    def test_the_last_model_of_turin_is_known(self):
+        self.gives("ok", "snp", made("snp", ca=TESTERS, product="Turin", fields={0x189: b"\x1f"}))
 
     def test_a_new_generation_needs_its_root_in_the_policy(self):
         parts, root = made("snp", ca=STRANGER, product="Future"), ark(STRANGER, "Future")
