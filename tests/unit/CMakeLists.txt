@@ -248,6 +248,11 @@ enf_unit(metrics_counting enf_node)
 enf_unit(mesh_counts enf_test_mesh)
 target_link_options(mesh_counts_test PRIVATE LINKER:--wrap=crypto_sign_ed25519_verify_detached,--wrap=mdb_txn_commit
                     LINKER:--wrap=segment_read_under,--wrap=mirror_prove)
+if(CMAKE_BUILD_TYPE STREQUAL "Release") # with the product's options, unlike the other tests
+  add_executable(overflow_test overflow_test.c)
+  target_link_libraries(overflow_test PRIVATE PkgConfig::CMOCKA)
+  enf_test(unit.overflow COMMAND overflow_test UNSANITIZED LABELS unit ENV ENFILADE_EXPECTED_CRASH=SIGABRT,SIGILL,SIGTRAP)
+endif()
 add_executable(policy_search_test policy_search_test.c)
 target_link_libraries(policy_search_test PRIVATE enf_admission PkgConfig::CMOCKA)
 enf_test(unit.policy_search COMMAND policy_search_test ARGS $<IF:$<BOOL:${LONG}>,20000,800> LABELS unit)
