@@ -35,7 +35,7 @@ MUST_CHECK int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest
                          const uint8_t sig[EC_SIGNATURE_LEN]);
 
 struct ed25519_key; /* a private key in memory (files of operators, tests) */
-MUST_CHECK int ed25519_key_new(struct ed25519_key **ret_key);
+MUST_CHECK int ed25519_key_new(struct ed25519_key **ret_key, struct err *err);
 /* Any unencrypted form (key_file.h); the file's mode must not let others read. ERR_CONFIG, ERR_NOT_FOUND. */
 MUST_CHECK int ed25519_key_load(const char *path, struct ed25519_key **ret_key, struct err *err);
 MUST_CHECK int ed25519_key_save(const struct ed25519_key *key, const char *path,

@@ -34,10 +34,14 @@ int ed25519_key_adopt(void *pkey, struct ed25519_key **ret_key)
     return 0;
 }
 
-int ed25519_key_new(struct ed25519_key **ret_key)
+int ed25519_key_new(struct ed25519_key **ret_key, struct err *err)
 {
     EVP_PKEY *pkey = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-    return pkey != NULL ? ed25519_key_adopt(pkey, ret_key) : ERR_INTERNAL;
+    if (pkey != NULL && ed25519_key_adopt(pkey, ret_key) == 0)
+        return 0;
+
+    TRY(key_file_check_support(KEY_FILE_ED25519, err));
+    return err_set(err, ERR_INTERNAL, "cannot generate a key");
 }
 
 void ed25519_key_free(struct ed25519_key *key)

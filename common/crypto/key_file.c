@@ -87,10 +87,25 @@ static EVP_PKEY *parse_private(const struct secret *file, enum key_file_kind lik
     return key;
 }
 
+int key_file_check_support(enum key_file_kind kind, struct err *err)
+{
+    EVP_KEYMGMT *support = EVP_KEYMGMT_fetch(NULL, kinds[kind].type, NULL);
+    const bool is_supported = support != NULL;
+    EVP_KEYMGMT_free(support);
+    ERR_clear_error();
+    if (is_supported)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "this command needs %s, which OpenSSL's configuration on this machine does not offer. A validated "
+                   "FIPS provider may lack it. Name a configuration that allows the default provider in OPENSSL_CONF",
+                   kinds[kind].name);
+}
+
 static int refuse_key(const struct asking *a, enum key_file_kind kind, struct err *err)
 {
     if (a->rc != 0)
         return a->rc;
+    TRY(key_file_check_support(kind, err));
     if (!a->is_encrypted)
         return err_set(err, ERR_CONFIG,
                        "%s: not a private key " FORMS "; check the path. To generate a new key (%s), run: %s", a->path,

@@ -10,6 +10,8 @@
 
 enum key_file_kind { KEY_FILE_P256, KEY_FILE_ED25519 };
 
+/* Explains a failure with a key. Returns ERR_CONFIG if OpenSSL, as it is configured, has no keys of this kind. */
+MUST_CHECK int key_file_check_support(enum key_file_kind kind, struct err *err);
 /* Reads a PKCS#8 or SEC1 private key. The caller frees *ret_pkey, an EVP_PKEY *. *ret_uid, unless NULL, receives the
  * file's owner. Returns the errors of file_read_private, or ERR_CONFIG for unusable content. */
 MUST_CHECK int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid,

@@ -39,8 +39,7 @@ static int load_key(struct cosigner *c, struct err *err)
     if (access(path, F_OK) == 0 || errno != ENOENT)
         return ed25519_key_load(path, &c->secret, err);
 
-    if (ed25519_key_new(&c->secret) != 0)
-        return err_set(err, ERR_NOMEM, "cannot generate the witness's key");
+    TRY(ed25519_key_new(&c->secret, err));
     TRY(ed25519_key_save(c->secret, path, err));
     TRY(file_sync_folder(path, err));
     return file_sync_folder(c->directory, err);

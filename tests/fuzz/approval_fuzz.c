@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t public[ED25519_PUBLIC_LEN];
     struct approval a;
     struct buf note, again;
-    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key) != 0))
+    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key, NULL) != 0))
         abort();
     ed25519_key_public(key, public);
     if (approval_open(BYTES(data, size), public, &a, NULL) == 0)

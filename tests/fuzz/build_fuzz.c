@@ -71,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct note_key signer;
     /* This comes first, because LeakSanitizer reports OpenSSL's generators if they are created in the secure heap. */
     try_pcr_signatures(BYTES(data, size));
-    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key) != 0))
+    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key, NULL) != 0))
         abort();
     ed25519_key_public(key, public);
     if (note_key_make("ci", public, &signer) != 0 || is_endorsed(BYTES(data, size)))

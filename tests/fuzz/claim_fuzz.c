@@ -50,7 +50,7 @@ static void try_claim(const struct ed25519_key *key, struct bytes data)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct ed25519_key *key;
-    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key) != 0))
+    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key, NULL) != 0))
         abort();
     try_claim(key, BYTES(data, size));
     return 0;

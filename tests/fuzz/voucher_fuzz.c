@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct note_key signer;
     struct vouchers found;
     struct buf text;
-    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key) != 0))
+    if (key == NULL && (secret_setup(NULL) != 0 || ed25519_key_new(&key, NULL) != 0))
         abort();
     ed25519_key_public(key, public);
     if (note_key_make("alice", public, &signer) != 0)

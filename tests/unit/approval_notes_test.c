@@ -25,7 +25,7 @@ static int setup(void **state)
     scratch_pattern("notes", folder, sizeof(folder));
     assert_non_null(mkdtemp(folder));
     assert_int_equal(secret_setup(&err), 0);
-    assert_int_equal(ed25519_key_new(&key), 0);
+    assert_int_equal(ed25519_key_new(&key, NULL), 0);
     return store_open(folder, (size_t)16 << 20, false, &store, &err);
 }
 

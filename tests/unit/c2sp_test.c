@@ -25,7 +25,7 @@ static struct ed25519_key *new_key(const char *name, struct note_key *ret)
 {
     struct ed25519_key *key = NULL;
     uint8_t public[ED25519_PUBLIC_LEN];
-    assert_int_equal(ed25519_key_new(&key), 0);
+    assert_int_equal(ed25519_key_new(&key, NULL), 0);
     ed25519_key_public(key, public);
     assert_int_equal(note_key_make(name, public, ret), 0);
     return key;

@@ -247,7 +247,7 @@ static void test_seen_signatures(void **state)
     (void)state;
     struct ed25519_key *key = NULL;
     uint8_t public[32], sig[64], message[] = "message";
-    assert_int_equal(ed25519_key_new(&key), 0);
+    assert_int_equal(ed25519_key_new(&key, NULL), 0);
     ed25519_key_public(key, public);
     assert_int_equal(ed25519_sign(key, BYTES_OF(message), sig), 0);
     curve_operations = 0;
@@ -279,7 +279,7 @@ static void test_secure_heap(void **state)
     used[1] = CRYPTO_secure_used();
     assert_int_equal(ec_key_from_scalar(scalar, &given), 0);
     used[2] = CRYPTO_secure_used();
-    assert_int_equal(ed25519_key_new(&ed), 0);
+    assert_int_equal(ed25519_key_new(&ed, NULL), 0);
     used[3] = CRYPTO_secure_used();
     for (size_t i = 1; i < 4; i++)
         assert_true(used[i] >= used[i - 1] + 32);
@@ -325,7 +325,7 @@ static void test_key_file(void **state)
     struct stat st;
     uint8_t a[32], b[32];
     const char *path = path_of("key.pem");
-    assert_int_equal(ed25519_key_new(&key), 0);
+    assert_int_equal(ed25519_key_new(&key, NULL), 0);
     assert_int_equal(ed25519_key_save(key, path, &err), 0);
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_mode & 0777, 0600);

@@ -21,7 +21,7 @@ static struct ed25519_key *make_key(const char *name, struct note_key *ret)
 {
     struct ed25519_key *k = NULL;
     uint8_t public[ED25519_PUBLIC_LEN];
-    assert_int_equal(ed25519_key_new(&k), 0);
+    assert_int_equal(ed25519_key_new(&k, NULL), 0);
     ed25519_key_public(k, public);
     assert_int_equal(note_key_make(name, public, ret), 0);
     return k;

@@ -241,7 +241,7 @@ static int setup_all(void **state)
 {
     (void)state;
     uint8_t public[ED25519_PUBLIC_LEN];
-    if (ed25519_key_new(&secret_key) != 0)
+    if (ed25519_key_new(&secret_key, NULL) != 0)
         return -1;
     ed25519_key_public(secret_key, public);
     return note_key_make("example.test/n1/log", public, &key);

@@ -71,7 +71,7 @@ static void mirrors_init(void)
         uint8_t public[ED25519_PUBLIC_LEN];
         char name[32];
         (void)snprintf(name, sizeof(name), "example.test/m%zu/mirror", i);
-        assert_int_equal(ed25519_key_new(&mirror_secrets[i]), 0);
+        assert_int_equal(ed25519_key_new(&mirror_secrets[i], NULL), 0);
         ed25519_key_public(mirror_secrets[i], public);
         assert_int_equal(note_key_make(name, public, &mirrors.key[i]), 0);
     }

@@ -19,7 +19,7 @@ static int setup(void **state)
     static const char *const names[] = {"alice", "bob", "carol"};
     for (size_t i = 0; i < 3; i++) {
         uint8_t raw[ED25519_PUBLIC_LEN];
-        if (ed25519_key_new(&keys[i]) != 0)
+        if (ed25519_key_new(&keys[i], NULL) != 0)
             return -1;
         ed25519_key_public(keys[i], raw);
         if (note_key_make(names[i], raw, &public[i]) != 0)

@@ -528,11 +528,11 @@ static int setup(void **state)
         uint8_t public[ED25519_PUBLIC_LEN];
         char name[64];
         nodes[i] = net.roster->roster.nodes[i];
-        assert_int_equal(ed25519_key_new(&log_keys[i]), 0);
+        assert_int_equal(ed25519_key_new(&log_keys[i], NULL), 0);
         ed25519_key_public(log_keys[i], public);
         snprintf(name, sizeof(name), NETWORK_NAME "/n%zu/log", i + 1);
         assert_int_equal(note_key_make(name, public, &nodes[i].log), 0);
-        assert_int_equal(ed25519_key_new(&mirror_keys[i]), 0);
+        assert_int_equal(ed25519_key_new(&mirror_keys[i], NULL), 0);
         ed25519_key_public(mirror_keys[i], public);
         assert_int_equal(note_key_make(net.roster->roster.nodes[i].mirror.name, public, &nodes[i].mirror), 0);
         net.roster->roster.nodes[i].mirror = nodes[i].mirror;

@@ -19,7 +19,7 @@ static int setup(void **state)
 {
     (void)state;
     assert_int_equal(secret_setup(NULL), 0);
-    assert_int_equal(ed25519_key_new(&key), 0);
+    assert_int_equal(ed25519_key_new(&key, NULL), 0);
     ed25519_key_public(key, public.public);
     return 0;
 }

@@ -89,7 +89,7 @@ static int setup_all(void **state)
         merkle_range_append(&range, leaf, keep_node, NULL);
         merkle_range_root(&range, roots_of_size[i + 1]);
     }
-    if (ed25519_key_new(&secret_key) != 0)
+    if (ed25519_key_new(&secret_key, NULL) != 0)
         return -1;
     ed25519_key_public(secret_key, public);
     return note_key_make("example.test/n1/log", public, &key);

@@ -264,8 +264,7 @@ int host_keys_signing_key(const struct host *h, const char *file, struct ed25519
     if (host_has(h, file))
         return ed25519_key_load(path.text, ret, err);
 
-    if (ed25519_key_new(&key) != 0)
-        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    TRY(ed25519_key_new(&key, err));
     int rc = ed25519_key_save(key, path.text, err);
     if (rc == 0)
         *ret = key;

@@ -100,6 +100,18 @@ class CliTest(unittest.TestCase):
                 self.assertRegex(done.err, rf"\A[^\n]*{re.escape(str(named))}[^\n]*{words}[^\n]*\n\Z")
                 self.assertEqual(done.err.count(str(named)), 1, done.err)
 
+    def test_an_openssl_without_ed25519_is_named_and_the_advice_works(self):
+        """A provider of our own stands for a validated FIPS provider, which Debian 12 does not have."""
+        start = "openssl_conf = start\n[start]\nproviders = providers\n[providers]\n"
+        lacking, allowing = self.w.tmp / "lacking.cnf", self.w.tmp / "allowing.cnf"
+        lacking.write_text(f"{start}lacking = lacking\n[lacking]\nmodule = {world.SHIMS}/libno_ed25519.so\nactivate = 1\n")
+        allowing.write_text(f"{start}default = usual\n[usual]\nactivate = 1\n")
+        for words in (("document", "key", "--name", "cli.example/new", self.w.tmp / "new.pem"),
+                      ("document", "status", "--network", self.copy("fips"))):
+            refused, done = (world.execute([world.BIN / "enfilade", *words], self.w.env | {"OPENSSL_CONF": str(conf)}) for conf in (lacking, allowing))
+            self.assertEqual((refused.code, done.code), (2, 0), refused.err + done.err)
+            self.assertRegex(refused.err, "needs Ed25519.*FIPS")
+
     def test_a_text_is_signed_as_people_read_it(self):
         """Whatever their editor put around it. What was signed stays as it is."""
         plain = note.parse((self.w.net / "config/status.note").read_bytes())[0]

@@ -54,10 +54,8 @@ int ceremony_key_new(const struct ceremony *c, const char *role, struct note_key
     struct ed25519_key *key = NULL;
     TRY(ceremony_path(c, path, err, "keys/%s.pem", role));
 
-    int rc = ed25519_key_new(&key);
-    if (rc != 0)
-        return err_set(err, rc, "cannot generate a key");
-    rc = ed25519_key_save(key, path, err);
+    TRY(ed25519_key_new(&key, err));
+    int rc = ed25519_key_save(key, path, err);
     ed25519_key_public(key, public);
     ed25519_key_free(key);
 

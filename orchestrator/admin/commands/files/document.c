@@ -253,8 +253,7 @@ static int make_key(void *arguments, struct operands operands, struct err *err)
 
     if (a->name == NULL)
         return cli_usage("document key: --name is required");
-    if (ed25519_key_new(&key) != 0)
-        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    TRY(ed25519_key_new(&key, err));
 
     const struct ed25519_signer signer = ed25519_key_signer(key);
     int rc = make_vkey(&signer, a->name, &vkey, err);

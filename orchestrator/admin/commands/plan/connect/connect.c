@@ -198,8 +198,7 @@ static int make_key(struct connecting *c, struct err *err)
     const int rc = c->no_passphrase ? 0 : user_key_new_passphrase(c->key_path.text, &passphrase, err);
     if (rc != 0)
         return err_wrap(err, rc, "a new key needs a passphrase, or --no-passphrase if a program uses it unattended");
-    if (ed25519_key_new(&c->new_key) != 0)
-        return err_set(err, ERR_INTERNAL, "cannot generate a key");
+    TRY(ed25519_key_new(&c->new_key, err));
 
     c->key.signer = ed25519_key_signer(c->new_key);
     TRY(path_make_directories(c->directory.text, 0700, err));
