@@ -139,10 +139,10 @@ static int open_env(struct store *s, bool read_only, struct err *err)
         rc = GUARDED(mdb_env_open(s->env, s->path, MDB_NOTLS | (read_only ? MDB_RDONLY : 0u), 0600));
     if (has_other_format(s, rc))
         return err_set(err, ERR_CONFIG,
-                       "%s: the store's file format is not that of this program's %s (%s). Keep the directory. Run the "
-                       "build that wrote it, or convert it with `mdb_dump -a` from that build's LMDB and `mdb_load` "
-                       "from this one's",
-                       s->path, mdb_version(NULL, NULL, NULL), mdb_strerror(rc));
+                       "%s: this program's LMDB 0.9 cannot read the store, because another version of LMDB or another "
+                       "kind of CPU wrote it. Keep the directory. Run the build that wrote it, or convert it with that "
+                       "LMDB's `mdb_dump -a` and this one's `mdb_load`",
+                       s->path);
     if (rc != 0)
         return storage_error(s, rc, "cannot be opened", err);
     return 0;
