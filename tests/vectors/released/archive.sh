@@ -165,10 +165,12 @@ stop_development_network() {
 
 # begin_restore_in DIRECTORY NODE...: new hosts there restore from the backups in kept/, and then wait for signatures in the background
 begin_restore_in() {
-    local node
+    local node keys
     mkdir "$1"
     for node in "${@:2}"; do
-        in_background enfilade network restore kept/data --keys "kept/keys-$node" --wait 5m --dir "$1/$node" >"$1/$node.out" 2>&1
+        keys=(--keys "kept/keys-$node")
+        [ -d "kept/keys-$node" ] || keys=(--keys "kept/keys-$node.age" --identity kept/backup.key)
+        in_background enfilade network restore kept/data "${keys[@]}" --wait 5m --dir "$1/$node" >"$1/$node.out" 2>&1
     done
     until [ "$(grep -ls ingerprint "$1"/*.out | wc -l)" = $(($# - 1)) ]; do
         kill -0 "${started[@]}" 2>/dev/null || fail "$(tail -qn 1 "$1"/*.out)"

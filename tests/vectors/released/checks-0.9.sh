@@ -1,4 +1,4 @@
-# checks-0.9.sh: the checks for the data of releases 0.9 and 0.10, whose networks have the same history. `open` sources this file.
+# checks-0.9.sh: the checks for the data of releases 0.9 to 0.11, whose networks have the same history. `open` sources this file.
 # shellcheck shell=bash disable=SC2154,SC2034 # `open` sets and reads the variables
 
 trap stop_setup_network EXIT
@@ -43,6 +43,12 @@ check_secrets() {
     json_of alice '[row["name"] for row in it["secrets"]] == ["glass/root"]' secret list glass/ ||
         fail "glass/gone, which the FIDO2 key has removed, is back"
     break_glass
+
+    if [ "$release" = 0.11 ]; then # web-8 is the fleet's revoked machine
+        prints web-key secret get web/key --wait=30s --config workloads/web-7/client.yaml
+        exits 3 secret get web/key --json --config workloads/web-8/client.yaml
+        grep -q '"error":"revoked"' answer || fail "web-8 is refused, but not as revoked: $(tail -n 1 answer)"
+    fi
 }
 
 # shellcheck disable=SC2046 # each file has several options
@@ -62,7 +68,7 @@ json_of alice '[all(word in json.dumps(row) for word in ("laptop", "alice", "car
 as feed audit report --follow --since "$(cat kept/since)" --until "$(cat kept/made)"
 check_secrets
 
-if [ "$release" = 0.10 ]; then
+if [ "$release" != 0.9 ]; then
     json_of alice 'any(all(word in json.dumps(row) for word in ("just curious", "bob", "no ticket")) for row in it)' audit report --secret glass/root ||
         fail "the report does not have Bob's refusal with his comment"
     json_of bob '"lost" in json.dumps(it)' change list --all || fail "no change is listed as lost"
