@@ -34,7 +34,7 @@ enum option_kind { OPTION_KIND_FLAG, OPTION_KIND_TEXT, OPTION_KIND_LIST, OPTION_
 struct command_option {
     const char *name;  /* without the dashes */
     const char *value; /* what the help calls the value, such as "FILE"; NULL for a flag */
-    const char *help;  /* full sentences; NULL for an option that older scripts give, and that has no effect */
+    const char *help;  /* full sentences */
     enum option_kind kind;
     size_t offset;               /* of the member that receives it */
     char letter;                 /* the short form, or 0 */

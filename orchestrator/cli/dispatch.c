@@ -17,7 +17,6 @@
 
 /* What a command's options make of the arguments after its path. */
 struct parsed {
-    uint64_t given; /* has the bit 1 << row for each option that was given */
     void *arguments;
     const char **operands;
     size_t operand_count;
@@ -87,18 +86,12 @@ static void on_repeat(const void *arg, const char *text)
         (void)err_set(r->err, ERR_USAGE, "%s", text);
 }
 
-static void find_dropped_values(const struct command_row *row, const struct command *command,
-                                const struct options *parser, struct parsed *p)
+static void find_dropped_values(const struct command_row *row, const struct options *parser, struct parsed *p)
 {
     if (p->wants_json)
         warnings_hold();
 
     option_repeats_report(parser, on_repeat, &(struct repeats){p->wants_help || may_override_options(row), &p->repeat});
-    for (size_t i = 0; i < command->option_count; i++) {
-        const struct command_option *option = &command->options[i];
-        if ((p->given >> i & 1) != 0 && option->help == NULL && option->value != NULL)
-            warnings_add("--%s has no effect on this command", option->name);
-    }
 }
 
 static bool has_comma_at_edge(const char *text)
@@ -138,7 +131,6 @@ static int parse(const struct command_row *row, const struct command *command, i
             p->operands[p->operand_count++] = parser.text;
             continue;
         }
-        p->given |= UINT64_C(1) << (parser.option - table);
         if (p->option_count < (size_t)argc)
             p->options[p->option_count++] = parser.option->name;
         if (str_equal(parser.option->name, "json"))
@@ -148,7 +140,7 @@ static int parse(const struct command_row *row, const struct command *command, i
         p->operands[p->operand_count++] = argv[i];
 
     if (row != NULL)
-        find_dropped_values(row, command, &parser, p);
+        find_dropped_values(row, &parser, p);
     return 0;
 }
 

@@ -200,9 +200,6 @@ void help_group(FILE *out, const struct command_row *group)
 
 static void print_option(FILE *out, const struct command_option *option)
 {
-    if (option->help == NULL)
-        return;
-
     int len = fprintf(out, "  --%s", option->name);
     if (option->implied != NULL)
         len += fprintf(out, "[=%s]", option->value);

@@ -390,15 +390,6 @@ static size_t count_passed_over(const struct envelope_index *p, const struct env
     return count;
 }
 
-/* Older programs believe the expiry that the bridge's key states, so it must become due for renewal by that. */
-static struct envelope_header opened_header(const struct opened *t, const struct envelope_index_entry *item)
-{
-    struct envelope_header header = header_of(t->envelope.document);
-    if (header.issued_ms == item->header.issued_ms)
-        header.expires_ms = item->header.expires_ms;
-    return header;
-}
-
 /* items are the files of one secret. Only opening them shows which is the newest genuine one. */
 static int visit_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
                         const struct iteration *s, struct err *err)
@@ -422,7 +413,7 @@ static int visit_secret(struct envelope_index *p, const struct envelope_index_en
             continue;
         }
 
-        if (!is_wanted(s, opened_header(&t, &items[i])))
+        if (!is_wanted(s, header_of(t.envelope.document)))
             return 0;
         return s->visit(s->arg, &t.envelope, err);
     }

@@ -51,7 +51,7 @@ def unpack(archive):
 
 def allow_repair(w):
     """The owner's last act: to sign the policies, and to seal one more secret."""
-    w.run("document", "status", "--network", w.net, "--level", 6)
+    w.run("document", "status", "--network", w.net)
     for file in sorted(w.net.glob("config/policy-*.note")):
         text = file.read_text().partition("\n\n")[0] + "\n"
         draft = w.tmp / file.name

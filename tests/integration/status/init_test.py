@@ -18,12 +18,11 @@ class Init(unittest.TestCase):
     def level(self, name):
         return int(re.search(r"(?m)^# network-level: (\d+)$", (self.w.dir / name / "config/status.note").read_text())[1])
 
-    def test_each_status_states_level_6_whatever_a_script_asks_for(self):
+    def test_each_status_states_level_6(self):
         self.init("new")
         self.assertEqual(self.level("new"), 6)
-        for level in (3, 6):
-            self.w.run("document", "status", "--network", "new", "--level", level)
-            self.assertEqual(self.level("new"), 6)
+        self.w.run("document", "status", "--network", "new")
+        self.assertEqual(self.level("new"), 6)
 
     def test_the_root_names_each_owner_with_a_prefix(self):
         self.init("owners")

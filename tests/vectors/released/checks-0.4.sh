@@ -44,7 +44,7 @@ back_then enfilade network status >answer 2>&1 || : # fetches the new roster
 check_secrets
 
 # One change makes the owner a team. The workload's configuration stays as it is.
-exits 0 document status --level 5 --key dev/net/keys/status.pem
+exits 0 document status --key dev/net/keys/status.pem
 exits 0 document key --name example.test/heidi heidi.pem
 exits 0 plan --export team.yaml
 python3 - "$(enfilade document vkey --key heidi.pem --name example.test/heidi)" <<'END'

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 struct given {
-    const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued, *envelope;
+    const char *network, *config, *key, *name, *out, *expires, *table, *issued, *envelope;
     struct cli_list root_keys, root_names, revoked[REVOKE_KIND_COUNT], halt_nodes, halt_policies, lifted;
     struct renew_changes changes;
     struct withdrawal withdrawal;
@@ -312,7 +312,7 @@ static int run(void *arguments, struct operands, struct err *err)
 {
     struct given *g = arguments;
     struct renew_changes *c = &g->changes;
-    uint64_t span_ms = STATUS_SPAN_MS, level = 0;
+    uint64_t span_ms = STATUS_SPAN_MS;
     if (g->network == NULL && g->out == NULL && access(cli_config(g->config), F_OK) != 0)
         return cli_usage(
             "document status: give --network, or --key, --name and --out, or run `enfilade connect` first");
@@ -326,8 +326,6 @@ static int run(void *arguments, struct operands, struct err *err)
     c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &g->lifted);
     c->lists_lifts = c->lift_halts || c->lift_revocations || c->lifted_withdrawal_count > 0;
 
-    if (g->level != NULL) /* scripts that follow the manual of 0.10 give it */
-        TRY(cli_value(text_u64(g->level, "--level", 1, STATUS_LEVEL, &level, err), err));
     if (g->envelope != NULL)
         TRY(add_withdrawal(g, err));
     if (g->expires != NULL)
@@ -386,7 +384,6 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct given, issued, "issued", "DIR",
                 "With --compact: a directory with EVERY envelope that was ever sealed or renewed. A withdrawal is "
                 "dropped if each version that it withdraws is there and has expired."),
-    OPTION_TEXT(struct given, level, "level", "N", "Has no effect. N is a number from 1 to 6."),
     OPTION_FLAG(struct given, changes.allows_outage, GUARD_OPTION,
                 "Name the newest roster and policies even if that closes secrets or breaks a quorum."),
     OPTION_FLAG(struct given, changes.first, "first",
