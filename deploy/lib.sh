@@ -134,9 +134,6 @@ is_moved() {
         [ "$(cached CMAKE_GENERATOR)" = Ninja ]; }
 }
 
-# commit_of RELEASE: the commit of a release such as 0.10
-commit_of() { sed -n "s/^$1 //p" "$top/tests/releases"; }
-
 # source_version: that of these sources, as MAJOR.MINOR.PATCH
 source_version() {
     sed -En 's/^#define ENF_VERSION_(MAJOR|MINOR|PATCH) //p' "$top/orchestrator/enfilade.h" |

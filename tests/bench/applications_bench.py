@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""applications_bench: the bytes that workloads and people transfer in a network with many applications, beside release 0.10.
+"""applications_bench: the bytes that workloads and people transfer in a network with many applications, beside the last release.
 
 One network grows through the sizes. At each, its hosts and commands run first the earlier release and then this one, which
 ENFILADE_BIN names. The result is a table in Markdown."""
@@ -11,6 +11,7 @@ from typing import Iterator, Optional
 
 import adding
 import costs
+import releases
 import world
 from many_applications import Applications, programs_of
 from three_people import NODES
@@ -114,7 +115,7 @@ def measure(w: Network, release: Optional[str], limit: int) -> Rows:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--prefixes", type=int, nargs="+", default=[2, 20, 200], help="in ascending order")
-    parser.add_argument("--old", default="0.10", help="the release to compare with, or none")
+    parser.add_argument("--old", default=releases.LAST, help="the release to compare with, or none")
     parser.add_argument("--limit-mib", type=int, default=100, help="a removal is stopped after so much traffic")
     options = parser.parse_args()
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""pods_bench: what pods behind one address get from a network, and what strangers cost it, beside release 0.10.
+"""pods_bench: what pods behind one address get from a network, and what strangers cost it, beside the last release.
 
 Each release gets the network of setup.md with its default limits. ENFILADE_BIN names the programs of this release."""
 import argparse
@@ -118,15 +118,15 @@ def main():
     parser.add_argument("--rounds", type=int, default=5, help="opens of which the median counts")
     parser.add_argument("--guests", type=int, default=256)
     parser.add_argument("--addresses", type=int, default=16, help="that fill their quota; 16 fill the table")
-    parser.add_argument("--old", help="the programs of release 0.10 (default: built like this release's); none: measure only this build")
+    parser.add_argument("--old", help="the programs of the last release (default: built like this release's); none: measure only this build")
     parser.add_argument("--child", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.child:
         print(json.dumps(measure(options)))
         return
 
-    old = {} if options.old == "none" else in_child(options.old or releases.programs("0.10", releases.build_type_of(world.BIN)))
-    print(f"{'':56}  {'release 0.10':>26}  {'this build':>26}")
+    old = {} if options.old == "none" else in_child(options.old or releases.programs(releases.LAST, releases.build_type_of(world.BIN)))
+    print(f"{'':56}  {'release ' + releases.LAST:>26}  {'this build':>26}")
     for label, figure in in_child(world.BIN).items():
         print(f"{label:56}  {old.get(label, ''):>26}  {figure:>26}")
 

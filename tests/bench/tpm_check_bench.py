@@ -165,7 +165,7 @@ def main() -> None:
     parser.add_argument("--workloads", type=int, nargs="*", default=[10_000], help="of the last network; their rows must fit into one request")
     parser.add_argument("--rounds", type=int, default=3, help="of the list's program")
     parser.add_argument("--slices", type=int, default=300, help=f"each side makes so many times {SLICE} visits, in turn")
-    parser.add_argument("--old", default="0.10", help="the release to compare with, or the directory of its optimised programs")
+    parser.add_argument("--old", default=releases.LAST, help="the release to compare with, or the directory of its optimised programs")
     options = parser.parse_args()
 
     for part in (lists, visits):

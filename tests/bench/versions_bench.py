@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""versions_bench: the bytes and CPU time of the commands that read stored versions, beside release 0.10.
+"""versions_bench: the bytes and CPU time of the commands that read stored versions, beside the last release.
 
 The nodes run the build that ENFILADE_BIN names. The commands of both releases take turns, and each figure is the least of its rounds.
 The result is a table in Markdown."""
@@ -46,7 +46,7 @@ def main() -> None:
     parser.add_argument("--secrets", type=int, default=1, help="of each prefix")
     parser.add_argument("--versions", type=int, default=400, help="the old versions of one secret")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--old", default="0.10", help="the release to compare with, or none")
+    parser.add_argument("--old", default=releases.LAST, help="the release to compare with, or none")
     parser.add_argument("--only", nargs="+", metavar="WORD", help="the commands that have one of these words")
     options = parser.parse_args()
     old = None if options.old == "none" else options.old

@@ -2,7 +2,7 @@
 """    with Applications("demo", 60) as w:             # the prefixes app000/ to app059/
         cost, done = w.measure("alice", "network", "status", code=None)     # cost.bytes, in both directions and with TLS
         w.add_applications(10)
-    with programs_of("0.10"), Applications("old", 60) as w: ...             # hosts and commands of that release
+    with programs_of(releases.LAST), Applications("old", 60) as w: ...      # hosts and commands of that release
 
 Each application has what `add --team app000/=carol,bob,alice --writers app000/=ci --workloads … --for app000/` gives it: a new root with
 its grants, five workloads, and a policy, here of 8 KB. The members take turns at putting its 25 secrets, app000/s00 and so on.

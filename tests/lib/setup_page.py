@@ -4,7 +4,7 @@ printed a line, and types the secret. The machines have no TPM, so `enroll` find
 gets it as options.
 
 `Network()` builds the page as it stands, and `Network(FIVE_PEOPLE)` its variation with five people.
-`Network(page_of("0.10"))` follows that release's page instead."""
+`Network(page_of(releases.LAST))` follows that release's page instead."""
 import json
 import re
 import shutil

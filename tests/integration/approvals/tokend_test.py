@@ -149,37 +149,28 @@ class Changes(Case):
 class Upgrade(Case):
     @classmethod
     def setUpClass(cls):
-        with setup_page.programs_of("0.10"):
-            cls.set_up(setup_page.Network(setup_page.page_of("0.10")))
-        shutil.copytree(releases.programs("0.10"), cls.net.programs / "old")
+        with setup_page.programs_of(releases.LAST):
+            cls.set_up(setup_page.Network(setup_page.page_of(releases.LAST)))
+        shutil.copytree(releases.programs(releases.LAST), cls.net.programs / "old")
 
     def step_1_the_nodes_are_upgraded_while_a_request_waits(self):
         job, request = self.ask(ONE)
         self.approve(request, ["bob"])
         setup_page.replace_programs(self.net.programs, world.BIN)
-        self.assertFalse(self.protection()["protected"])
 
         renewing.restart(self.net, "n1", "n3")
-        self.assertEqual(set(self.protection()["not_enforcing"]), {"n2", "n4"} & {*self.net.stages(name="glass/root")[0]["members"]})
+        self.await_protection()
         self.assert_opens()
         renewing.restart(self.net, "n2", "n4", "c1")
         self.approve(request, ["carol"], OLD)
         self.assertEqual(job.wait(seconds=60).out, VALUE)
         self.await_protection()
 
-    def step_2_an_old_workload_opens_several_secrets_with_one_request(self):
+    def step_2_one_request_opens_several_secrets_for_an_old_workload_and_an_old_approver(self):
         job, request = self.ask(BOTH, OLD)
-        self.approve(request)
+        self.approve(request, ["bob"], OLD)
+        self.approve(request, ["carol"])
         self.assertEqual(job.wait().out, 2 * VALUE)
-
-    def step_3_after_an_old_approver_each_secret_gets_its_own_request(self):
-        for workload in (OLD, ""):
-            job, request = self.ask(BOTH, workload)
-            self.approve(request, ["bob"], OLD)
-            self.approve(request, ["carol"])
-            for _ in range(2):
-                self.approve(self.next_request(job), program=OLD)
-            self.assertEqual(job.wait().out, 2 * VALUE)
 
 
 if __name__ == "__main__":

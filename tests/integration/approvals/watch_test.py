@@ -113,11 +113,11 @@ class Watch(unittest.TestCase):
     def propose(self, who, command):
         return json.loads(adding.run(self.w, who, f"{command} --json").out)["id"]
 
-    def post(self, who, node, kind, request):
+    def post(self, who, node, kind, request, edit=str):
         """Answers without the product's client, which would refuse to. Returns the name of the outcome."""
         key = load_pem_private_key((self.w.home(who) / ".config/enfilade/key.pem").read_bytes(), None)
         name = next(row["key"] for row in self.w.described["holders"] if row["name"] == who).partition("+")[0]
-        text = self.w.on(who, "approve", "show", request["id"], "--comment", "by hand").out.replace("approval/v1", f"{kind}/v1")
+        text = edit(self.w.on(who, "approve", "show", request["id"], "--comment", "by hand").out.replace("approval/v1", f"{kind}/v1"))
 
         with logins.Line(self.w, node) as line:
             ends_s = int(time.time()) + 600
@@ -217,6 +217,33 @@ class Watch(unittest.TestCase):
 
         adding.agree(self.w, SIGNERS, "remove pager")
         self.assertEqual([watcher.wait(timeout=LONG_S) for watcher in watchers], [3, 3])
+
+    def step_6_an_approval_that_omits_the_further_secrets_leads_to_one_request_for_each(self):
+        def next_request():
+            def further():
+                self.assertIsNone(workload.poll(), "the workload has ended")
+                return [row for row in self.listed("bob").values() if row["id"] not in seen]
+
+            row = until(further, 20, "a further request waits")[0]
+            seen.add(row["id"])
+            return row
+
+        seen = set(self.listed("bob"))
+        self.w.on("carol", "secret", "put", "shop/tapes", "--policy", "backups", stdin=b", tape key")
+        workload = self.start("web-1", "enfilade", "run", "--env", "A=shop/backup", "--env", "B=shop/tapes", "--", "sh", "-c", 'printf %s "$A$B"')
+        request = next_request()
+        until(lambda: all(member["shows"] for member in self.listed("bob")[request["id"]]["members"]), 20, "all members show it")
+        for member in request["members"]:
+            outcome = self.post("bob", member["node"], "approval", request, lambda text: re.sub(r"secrets [0-9a-f]+; |# the session .*\n", "", text))
+            self.assertEqual(outcome, "ok")
+        self.w.on("carol", "approve", "yes", request["id"])
+
+        for _ in range(2):
+            request = next_request()
+            self.assertFalse(request.get("other_secrets"))
+            for who in ("bob", "carol"):
+                self.w.on(who, "approve", "yes", request["id"])
+        self.assertEqual(workload.communicate(timeout=LONG_S)[0], b"backup key, tape key")
 
 
 if __name__ == "__main__":

@@ -116,7 +116,7 @@ class Linking(installation.Installed):
         sources = self.tmp / "last"
         if not sources.exists():
             sources.mkdir()
-            must(*installation.GIT, "archive", "-o", sources / "tar", list(releases.COMMITS.values())[-1], "common", "proto", "orchestrator",
+            must(*installation.GIT, "archive", "-o", sources / "tar", releases.COMMITS[releases.LAST], "common", "proto", "orchestrator",
                  "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
             (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 4.4)\ninclude(proto/message_structs.cmake)\n"

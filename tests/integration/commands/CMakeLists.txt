@@ -17,7 +17,7 @@ if(LONG)
   set(waiting_stories ${stories})
 endif()
 list(TRANSFORM waiting_stories APPEND .waiting)
-foreach(part development ${stories} ${waiting_stories} remaining) # may have to build release 0.10
+foreach(part development ${stories} ${waiting_stories} remaining) # may have to build the last release
   enf_test(commands.old_manual.${part} PYTHON old_manual_test.py ARGS ${part} UNSANITIZED LABELS manual TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(commands.old_options PYTHON old_options_test.py UNSANITIZED LABELS manual TIMEOUT 300)

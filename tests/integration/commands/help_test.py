@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# help_test: every command has its own help with a valid example, and the commands and options of release 0.10 still exist.
+# help_test: every command has its own help with a valid example, and the commands and options of the last release still exist.
 import functools
 import os
 import pathlib
@@ -91,9 +91,9 @@ class HelpTest(unittest.TestCase):
         self.assertEqual(enfilade("approve", "--key", "yes", "--help").stdout, help_of("approve"))
         self.assertEqual(enfilade("audit", "--config", "show", "--json", "status", "--help").stdout, help_of("audit status"))
 
-    def test_only_the_listed_commands_and_options_of_release_0_10_are_gone(self):
+    def test_only_the_listed_commands_and_options_of_the_last_release_are_gone(self):
         """The completion of that release lists each of its commands with the options that its help gave."""
-        completion = (releases.programs("0.10").parent / "completion/enfilade").read_text()
+        completion = (releases.programs(releases.LAST).parent / "completion/enfilade").read_text()
         rows = dict(re.findall(r"\['enfilade (.*)'\]='(.*)'", completion))
         self.assertEqual(set(rows) - set(self.paths), set(DELETED_COMMANDS))
 

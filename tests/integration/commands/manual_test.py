@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 
+import releases
 from wording import FURTHER_TERMS
 from world import BIN, TOP
 
@@ -25,10 +26,12 @@ FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody wr
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
 RELEASE = r"(?i)\b(?:releases?|version|from|since|before|after|until|up to|in|of|with) 0\.%s\b(?![.\d]*\s*(?:s|ms|seconds|%%|[KMG]i?B)\b)"
 ANY_RELEASE = RELEASE % r"[1-9]\d?"
-EARLIER_RELEASE_OR_LEVEL = RELEASE % "[1-9]" + r"|\blevels? [1-9]\d?\b|--level\b|\b(?:raise the|network's|protocol) level\b"
+EARLIER_MINORS = "|".join(release.partition(".")[2] for release in releases.COMMITS if release != releases.LAST)
+EARLIER_RELEASE_OR_LEVEL = RELEASE % f"(?:{EARLIER_MINORS})" + r"|\blevels? [1-9]\d?\b|--level\b|\b(?:raise the|network's|protocol) level\b"
 ABOUT_RELEASES = (MANUAL / "upgrading.md", reference.REFERENCE / "earlier-releases.md")
-# The only words elsewhere that may name a release before 0.10 or a level. Each must occur, and says which stored data is read.
-STORED_DATA = ("# accept-sshsig: level 9", "Entries that release 0.3 or an earlier one stored", "In entries stored before release 0.6")
+# The only words elsewhere that may name a release before the last one or a level. Each must occur, and says which stored data is read.
+STORED_DATA = ("# accept-sshsig: level 9", "Entries that release 0.3 or an earlier one stored", "In entries stored before release 0.6",
+               "Rows that were stored before release 0.10")
 OUTPUT_TERMS = ("roster", "inventory", "holder", "denial", "token key")  # everyday commands print them
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
@@ -238,11 +241,8 @@ class Pages(unittest.TestCase):
         self.only_on("upgrading.md", ANY_RELEASE)
 
     def test_no_other_page_and_no_help_names_an_earlier_release_or_a_level(self):
-        """`document status` still takes --level, so its help has a row for that option."""
         pages = {page: page.read_text() for page in (TOP / "README.md", *GUIDES, *REFERENCE) if page not in ABOUT_RELEASES}
-        helps = help_texts()
-        helps["enfilade document status"] = re.sub(r"(?m)^  --level .*\n(?:   +\S.*\n)*", "", helps["enfilade document status"])
-        texts = {name: " ".join(text.split()) for name, text in (pages | helps).items()}
+        texts = {name: " ".join(text.split()) for name, text in (pages | help_texts()).items()}
 
         self.assertRegex(ABOUT_RELEASES[1].read_text(), EARLIER_RELEASE_OR_LEVEL)
         self.assert_none([f"nothing says '{words}'" for words in STORED_DATA if not any(words in text for text in texts.values())])

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# old_manual_test: the commands in the manual of release 0.10 give the same exit codes and JSON with that release's programs and with today's.
+# old_manual_test: the commands in the last release's manual give the same exit codes and JSON with that release's programs and with today's.
 """`old_manual_test.py PART` follows some pages once with each release, and compares the calls of `enfilade`. It ignores all text.
 
   development     The ```sh blocks, each page on a development network of its own.
@@ -28,7 +28,7 @@ from deleted import PAGES_ABOUT_EARLIER_RELEASES, is_deleted
 from old_readers import Readers, ReadersAmongOthers
 from recorded_calls import RECORDER, Call
 
-OLD = "0.10"
+OLD = releases.LAST
 STORIES = {
     "changes": ["changes"],
     "nodes": ["nodes"],
@@ -107,7 +107,7 @@ def record_story(pages, part, release):
         records = new_records(name)
         readers.follow_further_page(host_blocks(pages[name]), records)
         readers.follow_script("carol", INSPECTION)
-        if release != OLD and name == "emergencies/restored-copy":  # Carol has connected again, and lacks the earlier roots.
+        if name == "emergencies/restored-copy":  # Carol has connected again, and lacks the earlier roots.
             assert {change["state"] for change in readers.answer("carol", "change list --all")["changes"]} == {"applied"}
         if is_waiting:
             readers.follow_script("olga", WHAT_WAITS)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# old_options_test: today's `enfilade` knows every command and option in the manual of release 0.10, but for those of deleted.py.
+# old_options_test: today's `enfilade` knows every command and option in the manual of the last release, but for those of deleted.py.
 """The pages come from git's history. Each call gets --help as its last option. The program then parses the options before it, and runs nothing."""
 import functools
 import io
@@ -61,7 +61,7 @@ class OldOptions(unittest.TestCase):
     maxDiff = None
 
     def test_each_call_is_accepted(self):
-        pages = pages_of(releases.COMMITS["0.10"])
+        pages = pages_of(releases.COMMITS[releases.LAST])
         for name in PAGES_ABOUT_EARLIER_RELEASES:
             del pages[f"deploy/manual/{name}.md"]
         self.assertGreater(sum(len(list(calls_in(page))) for page in pages.values()), 150)

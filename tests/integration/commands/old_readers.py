@@ -1,4 +1,4 @@
-# old_readers: people who type the ```sh host blocks of release 0.10's manual on that release's setup.md network, with each call recorded.
+# old_readers: people who type the ```sh host blocks of the last release's manual on that release's setup.md network, with each call recorded.
 """They go on after a command that fails, and read JSON where the pages show text."""
 import json
 import re
@@ -95,8 +95,8 @@ class Readers(setup_page.Network):
         if "--lift-revocation web-1" in script and "bob" in self.answer(name, "network status")["signer"]:
             self["bob"].run("enfilade revoke web-1; enfilade halt network")  # what the thief of a status key has done
         if "backup.key" in script:
-            self[name].run("cat >backup.key", stdin=self.backup_key.encode())
-        if "node restore key-backup" in script:
+            self[name].run("cat >/dev/shm/backup.key", stdin=self.backup_key.encode())
+        if "node restore keys.age" in script:
             self.carry("n2", "keys.age", name)
             self["n2"].power_off()
             self.machines["n2"] = self[name]

@@ -11,14 +11,10 @@ RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
 GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"
 # The first `put` runs while the nodes start, and these arrays show which of them were ready. Only their presence is compared.
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
-# The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
-CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),
-             ("out.secrets[].at_risk = true", "needs 1 of its 1 members and has 1", 'Status called a signing key at one node "at risk"'),
-             ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."),
-             *((fact, r'"outdated",\s*"ending":\s*null', "`change list --all` called an applied change outdated")
-               for fact in ('out.changes[].state = "outdated"', "out.changes[].ending is NoneType")),
-             *((fact, "was revoked only as member", "`revoke NAME` chose one of several meanings.")
-               for fact in ("err is dict", "err.warnings is list", "err.warnings[] is str")))
+# The expected differences. Each has the fact that a call may lack today, a pattern for its command line and its old output, and upgrading.md's words
+# for it. The fact OTHER_CODE allows another exit code, and then any output.
+OTHER_CODE = "the exit code"
+CORRECTED: tuple[tuple[str, str, str], ...] = ()
 
 
 class Call(NamedTuple):
@@ -89,10 +85,9 @@ def differences(old_calls, new_calls):
             continue
 
         remaining.remove(new)
-        if new.code != old.code:
+        excused = [wrong for wrong, pattern, _ in CORRECTED if re.search(pattern, f"{old.command}\n{old.output}")]
+        lost = [one for one in old.facts if one not in (*new.facts, *excused)]
+        if new.code != old.code and OTHER_CODE not in excused:
             yield old.command, f"exits with {new.code}, not {old.code}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"
-        else:
-            excused = [wrong for wrong, pattern, _ in CORRECTED if re.search(pattern, old.output)]
-            lost = [one for one in old.facts if one not in (*new.facts, *excused)]
-            if lost:
-                yield old.command, f"lacks {', '.join(lost)}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"
+        elif new.code == old.code and lost:
+            yield old.command, f"lacks {', '.join(lost)}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"

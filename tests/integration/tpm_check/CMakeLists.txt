@@ -1,6 +1,5 @@
 enf_test(tpm_check.host.joined PYTHON host_test.py ARGS Joined TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(tpm_check.host.reported PYTHON host_test.py ARGS Reported TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(tpm_check.host.upgraded PYTHON host_test.py ARGS Upgraded TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(tpm_check.advice.damaged PYTHON advice_test.py ARGS Advice.test_damaged_lists TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(tpm_check.advice.full PYTHON advice_test.py ARGS Advice.test_full_disks TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(tpm_check.advice.kernels PYTHON advice_test.py ARGS Advice.test_kernels_without_a_call TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# host_test: an operator's use of the TPM check on setup.md's network, after a join and after an upgrade.
+# host_test: an operator's use of the TPM check on setup.md's network.
 import json
 import re
 import unittest
@@ -13,7 +13,7 @@ import wording
 from follower import Follower, cures
 from story import story
 from tpm_checks import DIRECTORY, NODES, OFF_MARKER
-from world import BIN, until
+from world import until
 
 
 class Case(unittest.TestCase):
@@ -208,32 +208,6 @@ class Reported(Case):
         shown, text = self.protection()
         self.assertEqual(shown, {"protected": False, "policy_checked": False, "not_enforcing": []})
         self.assertIn("can be passed without an enrolled TPM", text)
-
-
-@story
-class Upgraded(Case):
-    """Under release 0.10, n1 is off and has a list, n2 is off and has none, and the others enforce."""
-
-    @classmethod
-    def setUpClass(cls):
-        with setup_page.programs_of("0.10"):
-            cls.net = setup_page.Network(setup_page.page_of("0.10"))
-        cls.addClassCleanup(cls.net.close)
-
-    def step_1_new_commands_warn_of_old_hosts_that_are_off(self):
-        net = self.net
-        tpm_checks.switch(net, "off", ["n1", "n2"])
-        net["n2"].run(f"enfilade node stop; rm -r {DIRECTORY}")
-        net.add_second_workload()
-        setup_page.replace_programs(net.programs, BIN)
-        until(lambda: self.findings() == [("tpm-check-off", "n1", "warning")], 10, "status names n1")
-
-    def step_2_each_host_enforces_from_its_first_start_while_a_workload_opens(self):
-        with setup_page.Opening(self.net, workload="web-2"):
-            renewing.restart(self.net, "n2", "n1", "n3", "n4")
-        tpm_checks.await_lists(self.net, {self.policy(): ["web-1", "web-2"]})
-        until(lambda: self.protection()[0]["not_enforcing"] == [], 10, "all nodes report that they enforce")
-        self.assertEqual((self.modes(), self.findings()), ({True}, []))
 
 
 if __name__ == "__main__":

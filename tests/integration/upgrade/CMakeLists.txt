@@ -5,6 +5,6 @@ foreach(archive ${releases} 0.10-by-hand)
   enf_test(upgrade.forward.${archive} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/forward ARGS ${archive} TIMEOUT 300 ENV LOCALNET_SECONDS=120)
 endforeach()
 
-foreach(level 4 6 9) # may have to build release 0.10
+foreach(level 6 9) # may have to build the last release
   enf_test(upgrade.rolling.level${level} PYTHON rolling_test.py ARGS Level${level} TIMEOUT 1800)
 endforeach()

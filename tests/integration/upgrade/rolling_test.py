@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# rolling_test: a network of release 0.10's programs is upgraded node by node, while a workload of 0.10 opens and people of both releases work.
+# rolling_test: a network of the last release is upgraded node by node, while a workload of that release opens and people of both releases work.
 import concurrent.futures
 import contextlib
 import itertools
@@ -17,7 +17,6 @@ import yaml
 import agreement
 import founded
 import releases
-import shutdown
 import world
 from hardware_keys import AUTHENTICATOR
 from three_people import ThreePeople
@@ -34,8 +33,16 @@ def assert_runs(pid, program):
 
 
 class Network:
-    """`w` is the fixture. `signers` can change the root, and `policy_signers` the policy. The first of each proposes. `owner` puts the secrets."""
-    workload = "web-1"
+    """The network of setup.md, with a standby signer on n2.
+
+    `w` is the fixture. `signers` can change the root, and `policy_signers` the policy. The first of each proposes. `owner` puts the secrets."""
+    signers, policy_signers, owner = ("alice", "bob"), ("alice", "carol"), "carol"
+    workload, policy = "web-1", "carol"
+
+    def __init__(self, old):
+        with mock.patch.object(founded, "BIN", old), mock.patch.object(world, "BIN", old):
+            self.w = ThreePeople("rolling")
+        self.env_of, self.invitation = self.w.env_of, self.w.invitation
 
     def run(self, programs, who, *arguments, code=0, stdin=b""):
         env = self.env_of(who) | {"PATH": f"{programs}:{os.environ['PATH']}", "ENFILADE_BIN": str(programs)}
@@ -43,84 +50,31 @@ class Network:
         assert code in (None, done.code), f"{who}: {programs}/enfilade {' '.join(map(str, arguments))}: exit {done.code}: {done.out}{done.err}"
         return done
 
+    def stop(self, programs, node):
+        self.run(programs, node, "node", "stop", "--dir", self.w.etc(node))
 
-class SetUp(Network):
-    """The network of setup.md, with a standby signer on n2."""
-    signers, policy_signers, owner = ("alice", "bob"), ("alice", "carol"), "carol"
-    policy = "carol"
-
-    def __init__(self, old):
-        with mock.patch.object(founded, "BIN", old), mock.patch.object(world, "BIN", old):
-            self.w = ThreePeople("rolling")
-        self.env_of, self.invitation = self.w.env_of, self.w.invitation
-
-    def stop(self, node):
-        self.run(NEW, node, "node", "stop", "--dir", self.w.etc(node))
-
-    def start_upgraded(self, node):
-        self.run(NEW, node, "node", "start", "--dir", self.w.etc(node))
+    def start(self, programs, node):
+        self.run(programs, node, "node", "start", "--dir", self.w.etc(node))
         for program in ("node", "tokend", "signer"):
             if self.w.running(node, program):
-                assert_runs(self.w.pid(node, program), NEW / f"enfilade-{program.replace('signer', 'admin')}")
-
-
-class Initialised(Network):
-    """The network of `network init --level 4`, to which its key holders and a signer have connected."""
-    signers, policy_signers, owner = ("root-a", "root-b"), ("policy", "owner-dba"), "owner-dba"
-    policy = "default"
-
-    def __init__(self, old):
-        w = self.w = world.World.__new__(world.World)  # for its directory and subnet, without the example network
-        w.prepare("rolling")
-        nodes = [{"name": node, "role": "config" if node == "c1" else "hsm", "address": f"{w.address(node)}:{world.PORT}",
-                  "region": f"r-{node}", "operator": f"op-{node}"} for node in sorted(ORDER)]
-        spec = {"enfilade": "spec/v1", "network": "example.net", "owners": ["dba"], "devices": ["web-1"], "nodes": nodes}
-        (w.dir / "spec.yaml").write_text(yaml.safe_dump(spec, sort_keys=False))
-        self.run(old, "founder", "network", "init", w.net, "--from", w.dir / "spec.yaml", "--level", 4)
-        w.localnet("start", env={"ENFILADE_BIN": str(old)})
-        client = yaml.safe_load(w.config().read_text())
-        w.config().write_text(w.config().read_text() + f"owners: [{{owner: {client['operations'][0]['owner']}}}]\n")
-
-        self.invitation = self.run(old, self.workload, "invite").out.strip()
-        for who in (*self.signers, *self.policy_signers, "status"):
-            self.run(old, who, "connect", self.invitation, "--name", who, "--key", w.net / f"keys/{who}.pem")
-        self.start_signer(old)
-        w.cleanups.callback(lambda: shutdown.end(self.signer))
-
-    def env_of(self, who):
-        (self.w.dir / who).mkdir(exist_ok=True)
-        return self.w.env | {"HOME": str(self.w.dir / who)} | ({"ENFILADE_CONFIG": str(self.w.config())} if who == self.workload else {})
-
-    def start_signer(self, programs):
-        self.signer = subprocess.Popen([programs / "enfilade", "signer"], env=self.env_of("status"), stdin=subprocess.DEVNULL)
-
-    def stop(self, node):
-        self.w.localnet("stop", node)
-
-    def start_upgraded(self, node):
-        self.w.localnet("start", node, env={"ENFILADE_BIN": str(NEW)})
-        assert_runs(self.w.pid(node), NEW / "enfilade-node")
-        if node == "c1":
-            shutdown.stop([self.signer.pid])
-            self.signer.wait()
-            self.start_signer(NEW)
+                assert_runs(self.w.pid(node, program), programs / f"enfilade-{program.replace('signer', 'admin')}")
 
 
 class Rolling:
-    """A subclass names the `kind` of network, and the level that its status says before the upgrade."""
+    """A subclass names the level that the status says."""
 
     def setUp(self):
-        self.old, self.stored = releases.programs("0.10"), 0
-        self.net = self.kind(self.old)
+        self.old, self.stored = releases.programs(releases.LAST), 0
+        self.net = Network(self.old)
         self.addCleanup(self.net.w.close)
         self.settle()
 
         self.prepare()
         self.put(self.old)
-        self.assertEqual(self.level(self.old), self.first_level)
+        self.assertEqual(self.level(self.old), self.status_level)
 
-        # The upgrade begins with today's status, while all nodes still run 0.10.
-        self.assertEqual(self.level(NEW), self.first_level)
+        # The upgrade begins with today's status, while all nodes still run the last release.
+        self.assertEqual(self.level(NEW), self.status_level)
         self.put(NEW)
 
     def prepare(self):
@@ -208,10 +162,10 @@ class Rolling:
 
     # ---- the upgrade
 
-    def upgrade(self, node):
-        self.net.stop(node)
+    def install(self, installed, node):
+        self.net.stop(installed, node)
         self.assertEqual(self.get(self.old), self.stored)  # An opening in the loop could retry until the node is back.
-        self.net.start_upgraded(node)
+        self.net.start(installed, node)
         self.settle()
         for programs in (NEW, self.old):
             self.put(programs)
@@ -219,7 +173,7 @@ class Rolling:
 
     def assert_nothing_is_lost(self):
         self.put(NEW)
-        self.assertEqual(self.level(NEW), max(self.first_level, 6))
+        self.assertEqual(self.level(NEW), self.status_level)
 
         versions = range(1, self.stored + 1)
         self.assertEqual([self.get(self.old, "--version", version) for version in versions], list(versions))
@@ -234,33 +188,32 @@ class Rolling:
         with self.workload_opening():
             for lifetime_s, node, (proposing, signing) in zip(itertools.count(80000), ORDER, itertools.cycle([(self.old, NEW), (NEW, self.old)])):
                 change = self.propose_lifetime(proposing, lifetime_s)
-                self.upgrade(node)
+                self.install(NEW, node)
                 self.sign(signing, change, self.net.policy_signers[1:])
                 self.assertEqual(yaml.safe_load(self.export()[1].read_text())["chain_lifetime_s"], lifetime_s)
 
             self.sign(self.old, self.propose_auditor(NEW), self.net.signers[1:])
         self.assert_nothing_is_lost()
 
-    def test_a_change_waits_across_the_upgrade(self):
+    def test_a_change_waits_across_the_upgrade_and_the_hosts_go_back(self):
         """Any other change would make it outdated, so this needs a network of its own."""
         change = self.propose_auditor(self.old)
         with self.workload_opening():
             for node in ORDER:
-                self.upgrade(node)
+                self.install(NEW, node)
             self.sign(NEW, change, self.net.signers[1:])
+
+            for node in ORDER:
+                self.install(self.old, node)
         self.assert_nothing_is_lost()
 
 
-class Level4(Rolling, unittest.TestCase):
-    kind, first_level = Initialised, 4
-
-
 class Level6(Rolling, unittest.TestCase):
-    kind, first_level = SetUp, 6
+    status_level = 6
 
 
 class Level9(Rolling, unittest.TestCase):
-    kind, first_level = SetUp, 9
+    status_level = 9
 
     def prepare(self):
         """Erin has a FIDO2 key, with which she puts every value and signs every change."""

@@ -98,7 +98,7 @@ opens_all
 install_from "$debs" 'Go back' people
 for name in "${hosts[@]}"; do
     install_from "$debs" 'Go back' "$name"
-    runs_version "$name" 0.10.0
+    runs_version "$name" "$previous_release.0"
     eventually all_serve
 done
 opens_all
