@@ -30,7 +30,7 @@ static void write_stage(const struct envelope_stage *s, struct buf *out)
         write_member(m, out);
 }
 
-void envelope_layout_write(const struct envelope *e, struct buf *out)
+static void write_layout(const struct envelope *e, struct buf *out)
 {
     buf_u8(out, (uint8_t)e->sharing_count);
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
@@ -115,7 +115,7 @@ int envelope_layout_digest(const struct document *envelope, uint8_t ret[HASH_LEN
     const struct envelope *e = &repair_original(envelope)->envelope;
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, DIGESTED_MAX);
-    envelope_layout_write(e, &text);
+    write_layout(e, &text);
     write_ownership(envelope, &text);
     write_sealing(e, &text);
 

@@ -3,7 +3,6 @@
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
-#include "node/documents/envelope_layout.h"
 #include "node/documents/late_arrivals.h"
 #include "node/documents/layout_index.h"
 #include "node/documents/secret_index.h"
@@ -12,6 +11,7 @@
 
 #define NOTE_PREFIX "envelope/"
 #define RECORD_PREFIX "card/"
+#define OUTLINE_PREFIX "outline/"
 #define INDEXED_KEY "indexed"
 #define INDEXES 2u /* the last byte of that mark: 1 with names, as in release 0.4, and 2 with layouts too */
 
@@ -122,7 +122,7 @@ static int record_read(struct bytes key, struct bytes value, struct envelope_rec
     /* The value. */
     TRY(cursor_copy(&v, ret->hash, HASH_LEN));
     TRY(cursor_u64be(&v, &ret->expires_ms));
-    TRY(cursor_copy(&v, ret->layout, HASH_LEN));
+    TRY(cursor_take(&v, HASH_LEN, &(struct bytes){}));
     if (v.left.len >= sizeof(ret->operation))
         return ERR_FORMAT;
     ret->operation[v.left.len] = '\0';
@@ -376,22 +376,16 @@ static int list_repairs(struct store_txn *t, const struct document *d, struct er
 static int put_record(struct store_txn *t, const struct document *d, struct err *err)
 {
     struct envelope_record c = envelope_record_of(d);
-    CLEANUP(buf_done) struct buf layout;
-    buf_init(&layout, ENVELOPE_LAYOUT_MAX);
-    envelope_layout_write(&d->envelope, &layout);
-    sha256(buf_view(&layout), c.layout);
-
     CLEANUP(buf_done) struct buf value;
     buf_init(&value, 256);
     buf_put(&value, BYTES_OF(c.hash));
     buf_u64be(&value, c.expires_ms);
-    buf_put(&value, BYTES_OF(c.layout));
+    buf_put(&value, BYTES((uint8_t[HASH_LEN]){}, HASH_LEN));
     buf_str(&value, d->envelope.operation);
-    if (!buf_ok(&layout) || !buf_ok(&value))
+    if (!buf_ok(&value))
         return ERR_NOMEM;
 
     TRY(put(t, record_key(&c), buf_view(&value), err));
-    TRY(put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err));
     TRY(layout_index_put(t, d, err));
     return list_record(t, &c, err);
 }
@@ -586,4 +580,43 @@ int envelope_store_complete_feed(struct store *s, struct err *err)
     TRY(store_begin(s, true, &t, err));
     int rc = list_all(t, err);
     return finish(t, rc, "indexed", err);
+}
+
+/* ---- a store that release 0.11 or an earlier one has written to */
+
+/* Returns ERR_NOT_FOUND if there is no such row. */
+static int find_outline(struct store_txn *t, struct key *ret)
+{
+    struct bytes key, value;
+    TRY(store_seek(t, STORE_DOCUMENTS, bytes_str(OUTLINE_PREFIX), &key, &value));
+    if (!bytes_start_with(key, OUTLINE_PREFIX) || key.len > sizeof(ret->at))
+        return ERR_NOT_FOUND;
+
+    *ret = key_of("", key);
+    return 0;
+}
+
+static int drop_outlines(struct store_txn *t)
+{
+    for (;;) {
+        struct key k;
+        const int rc = find_outline(t, &k);
+        if (rc != 0)
+            return rc == ERR_NOT_FOUND ? 0 : rc;
+        TRY(drop(t, k));
+    }
+}
+
+int envelope_store_drop_outlines(struct store *s, struct err *err)
+{
+    struct store_txn *t = NULL;
+
+    TRY(store_begin(s, false, &t, err));
+    const bool has_none = find_outline(t, &(struct key){}) == ERR_NOT_FOUND;
+    store_abort(t);
+    if (has_none)
+        return 0;
+
+    TRY(store_begin(s, true, &t, err));
+    return finish(t, drop_outlines(t), "cleared of an unused index", err);
 }

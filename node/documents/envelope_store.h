@@ -5,8 +5,7 @@
  *   table STORE_DOCUMENTS
  *   "envelope/" id "/" hash (both hex)               the signed envelope
  *   "hash/" hash                                     id
- *   "card/" id ‖ owner ‖ ~generation ‖ ~issued       the record: hash ‖ u64be expires ‖ layout's hash ‖ operation
- *   "outline/" hash                                  a layout (envelope_layout.h), which only release 0.10 reads
+ *   "card/" id ‖ owner ‖ ~generation ‖ ~issued       the record: hash ‖ u64be expires ‖ 32 unused bytes ‖ operation
  *   "bytes/", "bytes/" owner                         u64be: size of all envelopes and records, and of that owner's
  *   "count/" owner                                   u64be: their number, without those that release 0.3 stored
  *
@@ -15,7 +14,8 @@
  *                                                    and a byte that says which indexes that release keeps
  *
  * The numbers in a record's key are u64be and inverted, so that an owner's newest envelope sorts first. Each envelope
- * also has a row in feed_store.h, secret_index.h and layout_index.h. */
+ * also has a row in feed_store.h, secret_index.h and layout_index.h. A record keeps its unused bytes because release
+ * 0.11 expects them. */
 #ifndef ENFILADE_NODE_DOCUMENTS_ENVELOPE_STORE_H
 #define ENFILADE_NODE_DOCUMENTS_ENVELOPE_STORE_H
 
@@ -27,7 +27,7 @@ struct envelope_record {
     uint8_t id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN];
     uint64_t generation, issued_ms, expires_ms;
     uint64_t origin; /* 0 unless it was resealed */
-    uint8_t hash[HASH_LEN], layout[HASH_LEN];
+    uint8_t hash[HASH_LEN];
     name_text operation;
 };
 
@@ -54,6 +54,8 @@ MUST_CHECK int envelope_store_migrate(struct store *s, struct err *err);
  * record, if only this release has written envelopes since the last call. */
 MUST_CHECK int envelope_store_complete_feed(struct store *s, struct err *err);
 bool envelope_store_is_indexed(struct store_txn *t); /* false until that has succeeded */
+/* Deletes the rows "outline/", which the releases up to 0.11 have written, and which none from 0.11 on reads. */
+MUST_CHECK int envelope_store_drop_outlines(struct store *s, struct err *err);
 
 /* These lookups return ERR_NOT_FOUND or ERR_STORAGE. */
 MUST_CHECK int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret);
@@ -89,7 +91,7 @@ MUST_CHECK int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, u
 /* Returns how many envelopes and records an owner has. */
 MUST_CHECK int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], uint64_t *ret);
 
-struct envelope_record envelope_record_of(const struct document *envelope); /* leaves layout and operation empty */
+struct envelope_record envelope_record_of(const struct document *envelope); /* leaves operation empty */
 struct secret_version envelope_record_version(const struct envelope_record *c);
 
 #endif

@@ -703,6 +703,14 @@ static void complete_feed(struct store *store)
             why.code != 0 ? why.text : err_advice_text(rc));
 }
 
+/* The rows only take up space, so a failure does not prevent the start either. */
+static void drop_outlines(struct store *store)
+{
+    struct err why = {};
+    if (envelope_store_drop_outlines(store, &why) != 0)
+        log_warn("%s; the next start tries again", why.text);
+}
+
 static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
 {
     struct papers *p = arg;
@@ -751,6 +759,7 @@ static int load_stored(struct papers *p, struct err *err)
         TRY(load_stored_type(p, order[i], err));
 
     complete_feed(p->node->store);
+    drop_outlines(p->node->store);
     follow_status(p->node);
     return 0;
 }

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/parts_build.h"
@@ -18,6 +20,7 @@
 #include "node/operator/envelope_monitor.h"
 #include "node/operator/publish_check.h"
 #include "node/payloads/payload_scan.h"
+#include "node/store/store_rows.h"
 #include "tests/lib/papers_case.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -229,6 +232,35 @@ static void an_old_store_is_indexed(void **state)
     assert_int_equal(case_find("envelope", id, notes), 0);
     free(status);
     free(note);
+}
+
+static bool has_row(const char *prefix)
+{
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    struct bytes key, value;
+    assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
+    assert_int_equal(store_seek(t, STORE_DOCUMENTS, bytes_str(prefix), &key, &value), 0);
+    return bytes_start_with(key, prefix);
+}
+
+/* Release 0.11 stored a row for each layout. The key after those rows shows that nothing else is deleted. */
+static void the_outlines_of_an_old_store_are_deleted(void **)
+{
+    start_with_policy();
+    case_offer(world.envelope_text, KEY_BIT(KEY_OWNER));
+    case_flush();
+    assert_true(has_row("card/"));
+    assert_false(has_row("outline/"));
+
+    store_record(bytes_str("outline/one"), bytes_str("layout"));
+    store_record(bytes_str("outline/two"), bytes_str("layout"));
+    store_record(bytes_str("outlinf"), bytes_str("other"));
+    assert_int_equal(case_load(&(struct err){}), 0);
+    assert_false(has_row("outline/"));
+    assert_true(has_row("outlinf"));
+
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    assert_int_equal(case_find("envelope", hex_text(BYTES_OF(net->envelope->envelope.id)).text, notes), 1);
 }
 
 /* ---- records */
@@ -488,6 +520,7 @@ int main(void)
         STORY(an_owner_cannot_keep_other_payloads_from_being_copied),
         STORY(only_a_status_that_concerns_envelopes_starts_a_scan),
         STORY(an_old_store_is_indexed),
+        STORY(the_outlines_of_an_old_store_are_deleted),
         STORY(removed_envelopes_have_their_own_quota_and_stay_for_the_window),
         STORY(a_rollback_holds_when_the_shelf_is_partial),
         STORY(older_policies_come_back_by_hash),
