@@ -6,6 +6,5 @@
 #define REFUSAL_CAUSE_NEVER "never granted: "
 #define REFUSAL_CAUSE_UNNAMED "the policy does not name this workload"
 #define REFUSAL_CAUSE_FACTOR "(factor " /* the failed factor's name and a parenthesis follow, and end the cause */
-#define REFUSAL_CAUSE_OLDER "the workload runs release 0." /* the beginning; its level follows */
 
 #endif

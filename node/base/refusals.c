@@ -26,7 +26,7 @@ struct last_grant {
 
     /* Zero unless the tag has a policy. `user` is the key's hash of an enrolled workload. */
     uint8_t policy_hash[POLICY_HASH_LEN], user[HASH_LEN];
-    uint8_t level; /* also under the tag of an enrolled workload's key */
+    uint8_t level; /* The status of release 0.11 calls a workload too old unless it gets this. */
 };
 
 enum refusal_kind {
@@ -243,7 +243,6 @@ void refusals_note_grant(const struct node *n, const struct refusal_party *p)
 
     struct last_grant *g = note_tag(n, p->identity, "", 0);
     n->refusals->is_unsaved |= memcmp(g->issuer, p->issuer_hash, ISSUER_LEN) != 0;
-    g->level = p->is_enrolled ? (uint8_t)p->level : 0;
     memcpy(g->key_hash, p->key_hash, HASH_LEN);
     memcpy(g->issuer, p->issuer_hash, ISSUER_LEN);
 }
@@ -313,8 +312,8 @@ void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN],
 {
     char cause[REFUSALS_CAUSE_MAX];
     (void)snprintf(cause, sizeof(cause),
-                   REFUSAL_CAUSE_OLDER "%u, which is too old; upgrade it, restart its running programs, and rebuild "
-                                       "its initramfs or image. This report can last for a day after the last refusal",
+                   "the workload runs release 0.%u, which is too old; upgrade it, restart its running programs, and "
+                   "rebuild its initramfs or image. This report can last for a day after the last refusal",
                    level);
 
     struct device d;
@@ -448,7 +447,8 @@ static bool is_over(const struct node *n, const struct refusal *f, bool have_doc
         return true;
     if (is_never_granted(f) && have_documents_changed && find_workload(n, f->key_hash, &d) != ENROLLED)
         return true;
-    if (f->kind == REFUSAL_UNVERIFIED && have_documents_changed && find_workload(n, f->key_hash, &d) == REVOKED)
+    const bool ends_with_revocation = f->kind == REFUSAL_UNVERIFIED || f->kind == REFUSAL_OLDER;
+    if (ends_with_revocation && have_documents_changed && find_workload(n, f->key_hash, &d) == REVOKED)
         return true;
 
     /* A time in the future comes from a clock that was wrong. */
@@ -533,13 +533,11 @@ void refusals_write_users(const struct node *n, struct bytes policy, struct buf 
 
     uint8_t hash[HASH_LEN];
     sha256(policy, hash);
-    const bool lists_all = bytes_is(policy, "*");
     const struct refusals *r = n->refusals;
     for (const struct last_grant *g = r->grants; g < r->grants + r->grant_count && ret_rows->len < USERS_MAX; g++) {
-        const bool is_first_row = g->level != 0 && bytes_is_zero(BYTES_OF(g->user)); /* one for an enrolled workload */
-        if (lists_all ? !is_first_row : memcmp(g->policy_hash, hash, POLICY_HASH_LEN) != 0)
+        if (memcmp(g->policy_hash, hash, POLICY_HASH_LEN) != 0)
             continue;
-        buf_put(ret_rows, BYTES(lists_all ? g->key_hash : g->user, HASH_LEN));
+        buf_put(ret_rows, BYTES_OF(g->user));
         buf_u64be(ret_rows, g->time_ms);
         buf_put(ret_rows, BYTES(&g->level, 1));
     }

@@ -22,7 +22,6 @@ target_sources(enfilade-admin PRIVATE
   survey_keys.c
   survey_losses.c
   survey_members.c
-  survey_old_workloads.c
   survey_page.c
   survey_picture.c
   survey_prefixes.c

@@ -177,11 +177,8 @@
     X(WORKLOAD_NEVER_GRANTED, WARNING, WARNING,                                                                        \
       "An enrolled workload has only ever been refused, either for every secret or under a policy that names it.")     \
     X(WORKLOAD_REFUSED_EVERYWHERE, WARNING, WARNING,                                                                   \
-      "A workload is refused under every policy, because it is revoked or removed, or its CA is no longer listed. "    \
-      "Stop it from asking, or enrol it again.")                                                                       \
-    X(WORKLOAD_RELEASE_OLD, WARNING, WARNING,                                                                          \
-      "A workload has used a release that the nodes refuse, because it could take an older value for the current "     \
-      "one.")                                                                                                          \
+      "A workload is refused under every policy, because it is revoked or removed, its CA is no longer listed, or "    \
+      "its release is too old. Stop it from asking, enrol it again, or upgrade it.")                                   \
     X(WORKLOAD_EVIDENCE_UNVERIFIED, WARNING, WARNING,                                                                  \
       "Somebody has sent a token with an untrusted key, or evidence that lacks collateral. Anybody can cause this. "   \
       "If it is your workload, publish the issuer's keys or import the collateral.")                                   \

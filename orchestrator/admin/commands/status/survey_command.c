@@ -123,10 +123,10 @@ static int print_report(const struct survey *s, const struct survey_options *o)
     return exit_code == EXIT_DONE && s->state >= SURVEY_DEGRADED ? EXIT_UNAVAILABLE : exit_code;
 }
 
-static int report(struct remote *r, const struct survey_options *o, struct old_workloads *old, struct err *err)
+static int report(struct remote *r, const struct survey_options *o, struct err *err)
 {
     CLEANUP(survey_take_done) struct survey s = {.remote = r};
-    TRY(survey_take(r, &o->without, old, &s, err));
+    TRY(survey_take(r, &o->without, &s, err));
     if (o->html != NULL)
         TRY(write_page(&s, o->html, err));
 
@@ -136,14 +136,14 @@ static int report(struct remote *r, const struct survey_options *o, struct old_w
 }
 
 /* A watch outlasts an unavailable network, so it prints that error itself. */
-static int watch(struct remote *r, const struct survey_options *o, struct old_workloads *old)
+static int watch(struct remote *r, const struct survey_options *o)
 {
     if (r->key != NULL)
         hardware_key_warn_unattended(&r->key->signer, "twice every hour");
 
     for (;; (void)sleep(WATCH_PAUSE_S)) {
         struct err err = {0};
-        int result = report(r, o, old, &err);
+        int result = report(r, o, &err);
         if (result < 0)
             result = cli_fail(&err, false);
         if (result != EXIT_DONE && result != EXIT_UNAVAILABLE)
@@ -153,12 +153,11 @@ static int watch(struct remote *r, const struct survey_options *o, struct old_wo
 
 static int survey(const char *config, const struct survey_options *o, struct err *err)
 {
-    CLEANUP(survey_old_workloads_done) struct old_workloads old = {.listed_ms = 0};
     CLEANUP_POINTER(remote_close) struct remote *r = NULL;
     TRY(remote_login_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err));
     if (o->watch)
-        return watch(r, o, &old);
-    return report(r, o, &old, err);
+        return watch(r, o);
+    return report(r, o, err);
 }
 
 int survey_command_run(const struct client_config *c, const struct survey_options *o, struct err *err)

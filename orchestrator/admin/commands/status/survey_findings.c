@@ -33,7 +33,6 @@
 #include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
-#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/commands/status/survey_prefixes.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_teams.h"
@@ -679,7 +678,6 @@ void survey_findings_take(struct survey *s)
     for (size_t i = 0; i < s->node_count; i++)
         find_node_faults(s, &s->nodes[i]);
     survey_workloads_find(s);
-    survey_old_workloads_find(s);
     survey_unadmitted_find(s);
     survey_unchecked_find(s);
     survey_prefixes_find(s);

@@ -6,7 +6,6 @@
 #include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
-#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include <stdlib.h>
@@ -97,10 +96,9 @@ static int count_if_waiting(void *count, struct change_record *c, struct err *)
     return 0;
 }
 
-int survey_take(struct remote *r, const struct cli_list *without, struct old_workloads *old, struct survey *ret,
-                struct err *err)
+int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err)
 {
-    *ret = (struct survey){.remote = r, .old_workloads = old};
+    *ret = (struct survey){.remote = r};
     TRY(survey_nodes_take(ret, without, err));
     ret->is_development = spec_is_development(r->network, &ret->roster->roster);
     ret->hsm_count = members_count_nodes(&ret->roster->roster, NODE_HSM);
@@ -116,7 +114,6 @@ int survey_take(struct remote *r, const struct cli_list *without, struct old_wor
         ret->changes_error = ret->secrets_error;
     }
 
-    survey_old_workloads_take(ret, old);
     TRY(survey_access_take(ret, err));
     take_expiries(ret);
     survey_findings_take(ret);

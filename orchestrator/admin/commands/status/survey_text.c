@@ -10,7 +10,6 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
-#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -298,7 +297,6 @@ void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, 
     put_approvals(s, out);
     put_changes(s, is_full, out);
     if (is_full) {
-        survey_old_workloads_write(s, out);
         put_expiries(s, out);
         survey_access_write(s, true, out);
     }

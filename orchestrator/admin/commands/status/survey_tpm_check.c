@@ -3,7 +3,6 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "proto/tpm_check.h"
 
-/* A node of release 0.10 gives no cause. It gets no advice to reset either, because its reset deletes the list. */
 static const char *cure_for(uint64_t fault)
 {
     switch (fault) {

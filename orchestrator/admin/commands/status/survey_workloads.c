@@ -6,7 +6,6 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
-#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "proto/refusal_cause.h"
 #include <string.h>
@@ -197,7 +196,7 @@ static void find_refusals(struct survey *s)
     }
 
     for (size_t i = 0; i < l.count; i++)
-        if (is_first(&l, i, false) && !survey_old_workloads_is_refusal(l.at[i]))
+        if (is_first(&l, i, false))
             add_refusal(s, &l, i);
 }
 
