@@ -6,8 +6,7 @@
 #define ENFILADE_PROTO_LEVEL_H
 
 #define LEVEL_NEWEST_CONNECTION 11u
-#define LEVEL_OLDEST_PEER 10u      /* of a node, a signer or a person's command */
-#define LEVEL_OLDEST_WORKLOAD 9u   /* an older one could take an older value for the current one */
-#define LEVEL_REVOKES_MACHINES 11u /* an older node ignores the revocation of a fleet's machine */
+#define LEVEL_OLDEST_PEER 11u    /* of a node, a signer or a person's command */
+#define LEVEL_OLDEST_WORKLOAD 9u /* an older one could take an older value for the current one */
 
 #endif

@@ -73,10 +73,18 @@ static int scan_view(const struct shape_field *f, struct bytes v, size_t index, 
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", f->name);
 }
 
-static int scan_value(const struct shape *s, uint64_t number, unsigned wire_type, struct cursor *c, size_t index,
-                      unsigned depth, struct err *err)
+/* Returns NULL for an unknown number. A deleted field leaves a gap in the numbers, but none in s->fields. */
+static const struct shape_field *find_field(const struct shape *s, uint64_t number)
 {
-    const struct shape_field *f = &s->fields[number - 1];
+    for (unsigned i = 0; i < s->field_count; i++)
+        if (s->descriptor->fields[i].id == number)
+            return &s->fields[i];
+    return NULL;
+}
+
+static int scan_value(const struct shape *s, const struct shape_field *f, unsigned wire_type, struct cursor *c,
+                      size_t index, unsigned depth, struct err *err)
+{
     bool is_number = f->kind == SHAPE_U64 || f->kind == SHAPE_ENUM;
     if (wire_type != (is_number ? WIRE_VARINT : WIRE_LENGTH))
         return err_set(err, ERR_FORMAT, "%s: unexpected wire type %u", f->name, wire_type);
@@ -84,7 +92,7 @@ static int scan_value(const struct shape *s, uint64_t number, unsigned wire_type
     if (take_varint(c, &v) != 0)
         return err_set(err, ERR_FORMAT, "%s: bad varint", f->name);
     if (is_number)
-        return check_number(&s->descriptor->fields[number - 1], v, err);
+        return check_number(&s->descriptor->fields[f - s->fields], v, err);
     struct bytes view;
     if (v > c->left.len || cursor_take(c, (size_t)v, &view) != 0)
         return err_set(err, ERR_FORMAT, "%s: truncated", f->name);
@@ -103,14 +111,14 @@ static int scan(const struct shape *s, struct bytes wire, unsigned depth, struct
         if (take_varint(&c, &tag) != 0)
             return err_set(err, ERR_FORMAT, "bad tag after field %llu", (unsigned long long)last);
         uint64_t number = tag >> 3;
-        if (number == 0 || number > s->field_count)
+        const struct shape_field *f = find_field(s, number);
+        if (f == NULL)
             return err_set(err, ERR_FORMAT, "unknown field %llu", (unsigned long long)number);
-        bool again = number == last && s->fields[number - 1].kind == SHAPE_LIST;
+        bool again = number == last && f->kind == SHAPE_LIST;
         if ((number < last || (number == last && !again)) && !mutant("PRESCAN"))
-            return err_set(err, ERR_FORMAT, "%s: %s", s->fields[number - 1].name,
-                           number == last ? "twice" : "out of order");
+            return err_set(err, ERR_FORMAT, "%s: %s", f->name, number == last ? "twice" : "out of order");
         index = again ? index + 1 : 0;
-        TRY(scan_value(s, number, (unsigned)(tag & 7), &c, index, depth, err));
+        TRY(scan_value(s, f, (unsigned)(tag & 7), &c, index, depth, err));
         last = number;
     }
     return 0;

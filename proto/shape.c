@@ -143,7 +143,7 @@ DEFINE(token_peer, U(token_peer, slot), S(token_peer, node, WORD_MAX), B(token_p
        B(token_peer, link_hash, HASH_MAX))
 DEFINE(token_share, B(token_share, envelope_id, ID_MAX), U(token_share, generation), B(token_share, point, POINT_MAX),
        B(token_share, sealed, SEALED_MAX), B(token_share, mlkem, 1088))
-DEFINE(token_quote, U(token_quote, attempt), B(token_quote, evidence, 16 * 1024), B(token_quote, kem_hash, HASH_MAX),
+DEFINE(token_quote, B(token_quote, evidence, 16 * 1024), B(token_quote, kem_hash, HASH_MAX),
        B(token_quote, nonce, NONCE_MAX), B(token_quote, exporter, HASH_MAX), B(token_quote, client_leaf_hash, HASH_MAX),
        B(token_quote, server_key_hash, HASH_MAX), B(token_quote, bindings, BINDINGS_LEN_MAX))
 DEFINE(token_approval, B(token_approval, key, KEY_MAX), B(token_approval, text, APPROVAL_MAX), B(token_approval, signature, SSHSIG_MAX))
@@ -158,7 +158,7 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        L(token_release, templates, factor, 8), B(token_release, mlkem, 1088), B(token_release, seal, POINT_MAX),
        B(token_release, kem, POINT_MAX), B(token_release, own_peers, 16 * POINT_MAX),
        L(token_release, others, token_share, OTHERS_MAX), M(token_release, quote, token_quote),
-       SINCE(11, token_release, approvals, LIST, 16, &shape_token_approval))
+       L(token_release, approvals, token_approval, 16))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
@@ -174,7 +174,7 @@ DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_
        B(token_public, mirror, KEY_MAX), U(token_public, profile), U(token_public, tag_profile),
        B(token_public, unprotected, 256 * HASH_MAX), B(token_public, next_keys, 3 * POINT_MAX),
        U(token_public, workers), T(token_public, counts_fault), B(token_public, signing_keys, SIGNING_KEYS_LEN_MAX),
-       U(token_public, tpm_check), U(token_public, disagreements), U(token_public, disagreed_ms))
+       U(token_public, tpm_check))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
@@ -250,9 +250,8 @@ DEFINE(health, U(health, level), U(health, network_level), L(health, peers, heal
        L(health, closures, closure, 1024), L(health, refusals, refusal, 256), B(health, issuers, 20000 * 48),
        U(health, set_aside_count), L(health, set_aside, health_line, 64), B(health, users, 20000 * 41),
        L(health, copies, log_copy, LOG_COPIES_MAX), B(health, signing_keys, SIGNING_KEYS_LEN_MAX),
-       U(health, lists_signing_keys), U(health, tpm_check), U(health, disagreements), U(health, disagreed_ms),
-       U(health, has_stale_tpm_list),
-       SINCE(11, health, verifies_approvals, U64, 0, NULL))
+       U(health, lists_signing_keys), U(health, tpm_check), U(health, has_stale_tpm_list),
+       U(health, verifies_approvals))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128), B(margins_get, seal, POINT_MAX))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
@@ -343,7 +342,7 @@ DEFINE(payload_put, B(payload_put, hash, HASH_MAX), U(payload_put, length), U(pa
 DEFINE(payload_get, B(payload_get, envelope_hash, HASH_MAX), U(payload_get, offset), U(payload_get, length))
 DEFINE(payload, U(payload, stored), B(payload, data, CHUNK_MAX))
 DEFINE(repair_slot, B(repair_slot, envelope_hash, HASH_MAX), U(repair_slot, stage), U(repair_slot, slot), U(repair_slot, is_skipped),
-       L(repair_slot, parcels, token_parcel, 16), SINCE(11, repair_slot, set_aside, BYTES, NOTE_MAX, NULL))
+       L(repair_slot, parcels, token_parcel, 16), B(repair_slot, set_aside, NOTE_MAX))
 DEFINE(repair_proof, S(repair_proof, node, WORD_MAX), B(repair_proof, entry, ENTRY_MAX), B(repair_proof, receipt, RECEIPT_MAX))
 DEFINE(repair_ask, U(repair_ask, step), S(repair_ask, replaced, WORD_MAX), S(repair_ask, successor, WORD_MAX),
        L(repair_ask, members, factor, 16), L(repair_ask, slots, repair_slot, REPAIR_SLOTS_MAX), L(repair_ask, proofs, repair_proof, 16))

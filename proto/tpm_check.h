@@ -35,8 +35,6 @@ enum tpm_list_fault {
     TPM_FAULT_DISK,
 };
 
-#define TPM_CHECK_ASKED 3u /* as TokenPublicGet.only_workers: release 0.10 reports the check only for this value */
-
 enum tpm_check_mode {
     TPM_CHECK_UNKNOWN,     /* tokend has not said it yet */
     TPM_CHECK_SHARES_USER, /* tokend enforces, but that protects nothing, because the node could read the PIN */

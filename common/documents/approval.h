@@ -43,7 +43,7 @@ struct approval {
     char from[APPROVAL_FROM_MAX + 1];
     approval_string reason; /* written by the workload; may be empty */
 
-    /* For APPROVAL_YES. It shares the line `comment`, because release 0.10 refuses a note with a further line. */
+    /* For APPROVAL_YES. It shares the line `comment`, because release 0.11 refuses a note with a further line. */
     other_secrets_text others;
 
     /* For APPROVAL_STANDING. */

@@ -139,7 +139,8 @@ static int check_lists(const struct document *last, const struct document *next,
 int succession_status(const struct document *last, const struct document *next, const struct root *then,
                       const struct root *now, struct err *err)
 {
-    /* A lower level would switch off rules in the programs of release 0.10. Stored histories may lower one below 5. */
+    /* A lower level would make new data pass for old, and release 0.11 refuses it too. Stored histories may lower one
+     * below 5. */
     const unsigned level = last->status.written_level;
     if (level >= 5 && next->status.written_level < level)
         return err_set(err, ERR_THRESHOLD, "lowers the level");

@@ -326,7 +326,7 @@ enum signature_forms document_forms(const struct document *root);
 
 #define STATUS_LEVEL 6u
 #define STATUS_LEVEL_SSHSIG 9u
-/* The level that each new status states under this root. Release 0.10 reads from it which features it may use. */
+/* The level that each new status states under this root. A signer of release 0.11 renews one that says less. */
 unsigned status_level_under(const struct root *root);
 bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Both require the same threshold and the same public keys. The first also compares their names and their order. */

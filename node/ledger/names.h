@@ -2,7 +2,7 @@
  *
  * A row is stored only for an entry that is held here, and only after common/documents/entry_row.h has verified it. An
  * empty author means this node's own log, whose lost rows come back into this table too. So does the ending beside an
- * own denial, which is where release 0.10 looks for it. Store thread only.
+ * own denial, which is where release 0.11 looks for it. Store thread only.
  *
  *   table STORE_NAMES   u8 length ‖ author ‖ u64be index   u8 flags, then salt, approvals, input, details, holders
  *                                                          and ending, each after its u32be length. A row stored by

@@ -127,7 +127,7 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
     struct msg_health *m = &ret->message.health;
     ret->message.type = MESSAGE_HEALTH;
 
-    /* The commands of release 0.10 require `level` to be at least `network_level`. */
+    /* No rule depends on either number, but the manual of release 0.11 lists both in the JSON of status. */
     const unsigned written = shelf_written_level(p->node->shelf);
     *m = (struct msg_health){.level = written >= STATUS_LEVEL_SSHSIG ? STATUS_LEVEL_SSHSIG : STATUS_LEVEL,
                              .network_level = written,

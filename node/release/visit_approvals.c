@@ -145,8 +145,7 @@ static int check_others_are_named(struct visit *v)
     for (const struct approval *a = v->approved->by; a < v->approved->by + v->approved->count; a++)
         if (!str_equal(a->others, others))
             return err_set(&v->err, ERR_CHAIN,
-                           "the approval of %s does not name all the secrets, so each needs its own request. "
-                           "Approvers need release 0.11 or later to approve several at once",
+                           "the approval of %s does not name all the secrets, so each needs its own request",
                            a->signer.name);
     return 0;
 }

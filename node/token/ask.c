@@ -619,8 +619,7 @@ unsigned ask_workers(struct ask *a)
         return a->workers;
 
     struct pending p = {.id = ++a->counter};
-    const struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET,
-                              .token_public_get = {.id = p.id, .only_workers = TPM_CHECK_ASKED}};
+    const struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET, .token_public_get = {.id = p.id, .only_workers = true}};
     buf_init(&p.record, RECORD_MAX);
     l->has_asked_workers = record_pack(&m, &p.record, NULL) == 0 && send_record(l, &p);
     buf_done(&p.record);

@@ -195,7 +195,7 @@ class Approvals(unittest.TestCase):
         self.assert_needs("TOKEND_KEY_USE", KeyUse("release/app", "build-1"), [], "has 0 of the 2")
         self.assert_needs("TOKEND_TEMPLATE", KeyUse("release/app", "build-1", template="invented"), [], "no rule for the chain's template")
 
-    def step_10b_the_nodes_keep_a_list_of_the_last_release_in_use(self):
+    def step_10b_the_nodes_keep_a_list_without_rules_in_use(self):
         with net.undone(*tpm_checks.NODES):
             for node in tpm_checks.NODES:
                 path = net.path(node, f"{tpm_checks.DIRECTORY}/list")

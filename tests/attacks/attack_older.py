@@ -21,7 +21,7 @@ from attack_sync import leaf_of
 from crowd import GOSSIP_PORT
 from enfilade_ref import wire
 
-PEER, WORKLOAD = 10, 9  # the oldest levels that a node accepts
+PEER, WORKLOAD = 11, 9  # the oldest levels that a node accepts
 WANTS = {"wants": [{"type": "root"}]}
 REQUESTS = {"GetDocuments": WANTS, "PayloadGet": {}, "Begin": {"stage": 1}}
 
@@ -136,7 +136,7 @@ class Older(unittest.TestCase):
         self.addCleanup(server.shutdown)
 
         def is_named():
-            return any("the node runs release 0.9, which is too old" in self.w.log(f"n{i}") for i in range(1, 5))
+            return any(f"the node runs release 0.{PEER - 1}, which is too old" in self.w.log(f"n{i}") for i in range(1, 5))
         world.until(is_named, 40, "a node names the release of c1")
 
 

@@ -88,8 +88,8 @@ class Quotes(unittest.TestCase):
     def test_a_signed_time_in_place_of_a_quote(self):
         self.assert_needs("TPM_CHECK_STRUCTURE", lambda node: {"evidence": signed_time(self.net.tpm("web-1"), self.walk.bind(node))})
 
-    def test_no_evidence_whatever_attempt_the_node_claims(self):
-        for quote in (None, *({"attempt": attempt} for attempt in (1, 2, 3))):
+    def test_no_evidence(self):
+        for quote in (None, {"nonce": bytes(32)}):
             self.assertEqual(self.walk.shares(lambda _, quote=quote: quote), set())
 
     def test_a_marker_that_tokend_cannot_see(self):

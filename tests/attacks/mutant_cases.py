@@ -136,8 +136,7 @@ GROUPS = {
         Row("Fleet.step_c", "FLEET_MIXED", "conditions.append(", EXIT_0),
         Row("Fleet.step_d", "FLEET_LAST_KEY", '.pop("ak_roots")', EXIT_0),
         Row("Fleet.step_e", "FLEET_CLOUD_ROOT", "ANYBODY in", "False is not true"),
-        Row("Fitted.step_1", "FLEET_OLD_POLICY", "secret=name) for name", EXIT_0),
-        Row("OldNode.step_1", "MACHINE_OLD_NODE", "self.revoke(name, code=4)", EXIT_0)]),
+        Row("Fitted.step_1", "FLEET_OLD_POLICY", "secret=name) for name", EXIT_0)]),
     "hsm": ("integration/key_attestation/offline_test.py", [
         Row("Offline.test_the_signers_cannot_lend", "ATTESTED_KEYS", "moved, code=5", EXIT_0)]),
     "claim": ("integration/names/claim_test.py", [

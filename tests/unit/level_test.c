@@ -36,8 +36,8 @@ static void an_older_release_is_named(void **state)
 {
     (void)state;
     struct err err = {.code = 0};
-    assert_int_equal(alpn_explain_older("n1", 9, &err), ERR_VERSION);
-    assert_string_equal(err.text, "n1 runs release 0.9, which is too old: upgrade it to release 0.10 or later");
+    assert_int_equal(alpn_explain_older("n1", 10, &err), ERR_VERSION);
+    assert_string_equal(err.text, "n1 runs release 0.10, which is too old: upgrade it to release 0.11 or later");
 }
 
 /* Takes the place of shape_find, and marks GossipSession.release with the newest level. */
@@ -86,7 +86,7 @@ static void describe(const struct shape *s, struct buf *out)
         const struct shape_field *f = &s->fields[i];
         if (f->level > LEVEL_OLDEST_PEER)
             continue;
-        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, f->max);
+        buf_printf(out, "%u %d %zu (", s->descriptor->fields[i].id, (int)s->descriptor->fields[i].type, f->max);
         if (f->sub != NULL)
             describe(f->sub, out);
         buf_str(out, ")");
@@ -114,7 +114,7 @@ static void the_level_of_the_oldest_peer_is_frozen(void **state)
     sha256(buf_view(&all), hash);
     hex_encode(BYTES(hash, 8), hex);
     buf_done(&all);
-    assert_string_equal(hex, "80dbc0c3de147de1");
+    assert_string_equal(hex, "eafcccda4a142525");
 }
 
 int main(void)

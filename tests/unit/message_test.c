@@ -180,7 +180,7 @@ static bool shape_fits(const struct shape *s, unsigned depth)
         const struct shape_field *f = &s->fields[i];
         const ProtobufCFieldDescriptor *p = &d->fields[i];
         bool nested = f->kind == SHAPE_MESSAGE || f->kind == SHAPE_LIST;
-        if (p->id != i + 1 || strcmp(p->name, f->name) != 0 || p->type != shape_kinds[f->kind].type ||
+        if (strcmp(p->name, f->name) != 0 || p->type != shape_kinds[f->kind].type ||
             p->label != shape_kinds[f->kind].label || f->offset < end || nested != (f->sub != NULL) || !limit_fits(f))
             return false;
         end = f->offset + (f->kind == SHAPE_MESSAGE ? f->sub->size : shape_kinds[f->kind].size);

@@ -43,6 +43,8 @@ static const struct row rows[] = {
     {"explicit default enum", MESSAGE_ENTRY, "0800", ERR_FORMAT, "type: a default value"},
     {"unknown field", MESSAGE_DENY, "2801", ERR_FORMAT, "unknown field 5"},
     {"unknown field in an empty message", MESSAGE_PAYLOADS_GET, "0801", ERR_FORMAT, "unknown field 1"},
+    {"deleted field", MESSAGE_HEALTH, "b00101", ERR_FORMAT, "unknown field 22"},
+    {"field after a deleted one", MESSAGE_HEALTH, "c00100", ERR_FORMAT, "has_stale_tpm_list: a default value"},
     {"field 0", MESSAGE_DENY, "0001", ERR_FORMAT, "unknown field 0"},
     {"huge field number", MESSAGE_DENY, "f8ffffffffffffffff0101", ERR_FORMAT, "unknown field"},
     {"unknown enum value", MESSAGE_ENTRY, "080c", ERR_FORMAT, "type: unknown value 12"},

@@ -30,6 +30,23 @@ static void revoked_machine_at_hand_over(void **state)
     case_refused_at_hand_over(ERR_REVOKED);
 }
 
+/* A stored inventory may have a workload whose name has the form of a machine's. Its digits say nothing about a TPM. */
+static void revoked_workload_with_the_digits_of_a_machine(void **)
+{
+    char *half = network_replace(world.net.inventory_text, "\nversion: 1\n", "\nversion: 2\n");
+    char *text = network_replace(half, "  - id: web-2\n", "  - id: web-2.525544ad73df\n");
+    case_hold_at_token();
+    WORDS_COPY(world.visits.first->machines[0], "web-7.525544ad73df");
+    visit_world_offer(&world, text, KEY_BIT(KEY_INVENTORY) | KEYS_ROOT);
+    visit_world_status(&world, "revocations:", "  - {kind: device, id: web-2.525544ad73df}\n");
+    free(half);
+    free(text);
+
+    visit_world_answer(&world);
+    guest_await(&w1, 2);
+    assert_int_equal(w1.last, MESSAGE_RELEASE);
+}
+
 static void halted_at_hand_over(void **state)
 {
     (void)state;
@@ -230,6 +247,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(revoked_device_at_hand_over),
         STORY(revoked_machine_at_hand_over),
+        STORY(revoked_workload_with_the_digits_of_a_machine),
         STORY(halted_at_hand_over),
         STORY(superseded_policy_at_hand_over),
         STORY(unenrolled_at_hand_over),

@@ -1,6 +1,6 @@
 /* hello: proves which member of the roster is calling, and gives it a session.
  *
- * The TLS handshake has already authenticated the caller. Release 0.10 requires this exchange all the same.
+ * The TLS handshake has already authenticated the caller. Release 0.11 requires this exchange all the same.
  *
  *   GossipHello{network, node, to}            ->
  *                                             <-  GossipNonce{32 random bytes}

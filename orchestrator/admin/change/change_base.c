@@ -12,7 +12,7 @@
 
 bool change_base_may_be_short(const struct status *status)
 {
-    return !change_base_is_early(status) && status->document_count > FEW_POLICIES + 3;
+    return status->document_count > FEW_POLICIES + 3;
 }
 
 static bool carries(const struct change *c, const char *policy)

@@ -12,15 +12,6 @@
 
 #include "orchestrator/admin/change/change.h"
 
-#define CHANGE_BASE_WRITTEN_LEVEL 5u /* a status of release 0.4 or earlier says less */
-
-/* Returns whether the status was written before a change could have a short base, rows, teams or a reset of the clock.
- * Release 0.10 reads none of those in a change that starts from such a status. */
-static inline bool change_base_is_early(const struct status *status)
-{
-    return status->written_level < CHANGE_BASE_WRITTEN_LEVEL;
-}
-
 /* Returns whether a change that starts from this status leaves documents out. With few policies it does not, so that it
  * can still be described in full after they were replaced. */
 bool change_base_may_be_short(const struct status *status);

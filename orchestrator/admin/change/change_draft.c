@@ -157,28 +157,22 @@ static int write_own_parts(const char *key, struct parts *p, const struct parts 
     return 0;
 }
 
-static int add_parts(struct change_draft *d, struct parts *next, bool as_rows, struct err *err)
+int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err)
 {
     const struct document *inventory = shelf_inventory(d->base);
     struct parts *base = inventory != NULL ? inventory->parts : NULL;
     if (base != NULL)
         TRY(parts_load_index(base, err));
 
-    if (next != NULL && as_rows)
+    if (next != NULL)
         return change_rows_write(base, next, &d->phases, err);
 
-    TRY(write_own_parts("base-part", base, next, &d->base_parts, err));
-    TRY(write_own_parts("part", next, base, &d->phases, err));
+    TRY(write_own_parts("base-part", base, NULL, &d->base_parts, err));
     if (buf_ok(&d->base_parts) && buf_ok(&d->phases) && d->base_parts.len + d->phases.len <= CHANGE_MAX)
         return 0;
 
     return err_set(err, ERR_FULL,
                    "the change is too long with the parts of the inventory; change fewer workloads at once");
-}
-
-int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err)
-{
-    return add_parts(d, next, !change_base_is_early(&shelf_last_status(d->base)->status), err);
 }
 
 int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
@@ -191,7 +185,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     change_draft_document(d, buf_view(&text));
 
     if (lifts->kind == CHANGE_DROP_DEVICES)
-        TRY(add_parts(d, lifts->drop->inventory->parts, true, err));
+        TRY(change_draft_parts(d, lifts->drop->inventory->parts, err));
 
     /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
     if (change_lifts_row(status, lifts, count)) {
@@ -301,7 +295,7 @@ static bool write_best_text(const struct change_draft *d, uint64_t now_ms, struc
         return true;
 
     /* Any policy may name the root certificate of a key attestation. */
-    return write_text(d, now_ms, ROOTS_NEWEST, d->has_attestation || change_base_is_early(&status->status), out);
+    return write_text(d, now_ms, ROOTS_NEWEST, d->has_attestation, out);
 }
 
 int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err)

@@ -1,7 +1,7 @@
 /* change_hardware: the rules for a change that marks people's hardware keys, or lets them sign.
  *
  * The root has the marks, and a line by which nodes accept the SSHSIG form. The change whose root first has that line
- * also says `raise-level: 9`, which release 0.10 requires. */
+ * also says `raise-level: 9`, which release 0.11 requires. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
 

@@ -13,7 +13,6 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change.h"
-#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -204,6 +203,9 @@ static void name_inventory(const struct document *inventory, struct status *s, s
     s->documents = entries;
 }
 
+/* The least level of a status that resets the clock. Release 0.11 writes this text too, and refuses another. */
+#define WRITTEN_WITH_RESETS 5u
+
 int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                           struct buf *ret_text, struct err *err)
 {
@@ -224,8 +226,8 @@ int change_lifting_status(const struct document *status, const struct change_edi
     if (is_lifted(lifts, count, CHANGE_RESET_CLOCK, reset.name)) {
         next.status.clock_resets++;
         next.expires_ms = LONG_AGO_MS;
-        if (change_base_is_early(&status->status)) /* release 0.10 ignores the count in a status of that age */
-            next.status.written_level = CHANGE_BASE_WRITTEN_LEVEL;
+        if (next.status.written_level < WRITTEN_WITH_RESETS)
+            next.status.written_level = WRITTEN_WITH_RESETS;
     }
     next.issued_ms = next.expires_ms - 1000;
 

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/printed.h"
-#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/client/remote/remote_voters.h"
@@ -155,13 +154,6 @@ static struct description advise(struct remote *r, const char *old, const char *
     return text;
 }
 
-/* A signer service ignores a change that it cannot parse, so only a report shows that it can read this one. */
-static bool may_be_unreadable(const struct pending_change *p)
-{
-    return p->progress.state == CHANGE_READY && p->result[0] == '\0' && p->change->restore_since_ms == 0 &&
-           change_base_is_early(&p->change->base_status->status);
-}
-
 /* The change has replaced all status keys, and its root was published first. */
 static struct description advise_on_missing_status(const struct root *root)
 {
@@ -191,11 +183,6 @@ struct description change_waiting_advice(struct remote *r, const struct pending_
         if (text.text[0] == '\0' || is_silent(r, successor) || is_revoked(r, successor))
             text = advise(r, first->nodes[i].name, successor);
     }
-
-    if (r != NULL && may_be_unreadable(p))
-        description_add(&text, "",
-                        "A signer service of release 0.10 may be unable to read this change. Upgrade the signers' "
-                        "hosts, and run `systemctl restart enfilade-signer` there");
     return text;
 }
 

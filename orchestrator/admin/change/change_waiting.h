@@ -20,8 +20,8 @@ bool change_waiting_continues_after(const struct pending_change *p, const struct
 bool change_waiting_is_ended_by(const struct pending_change *p, const struct change *c);
 
 /* Returns sentences, without the last full stop, that say how to finish or end p. They depend on the nodes that have
- * answered the last remote_sync. The text is empty unless p is a replacement that waits for its repair, or a
- * complete change that a signer of release 0.10 may be unable to read (change_base_is_early). */
+ * answered the last remote_sync. The text is empty unless p is a replacement that waits for its repair, or still
+ * lacks the status of its new keys. */
 struct description change_waiting_advice(struct remote *r, const struct pending_change *p);
 /* Sets ERR_BUSY with that advice, for a command that must wait for p. */
 MUST_CHECK int change_waiting_refuse(struct remote *r, const struct pending_change *p, struct err *err);

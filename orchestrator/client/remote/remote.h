@@ -47,7 +47,6 @@ struct remote_node {
     unsigned roles;         /* enum node_role */
     bool is_voter;          /* see remote_voters.h; only voters are asked by remote_ask_all */
     bool was_reached;       /* it has finished a handshake, even if its release is too old */
-    unsigned level;         /* of its last connection (proto/level.h); 0 if it had none */
     uint64_t rights;        /* enum login_right, as it reported at the login */
     struct message *view;   /* its View at the last remote_sync, or NULL */
     struct message *answer; /* to the last remote_ask_all or remote_ask_each, or NULL; take it by setting it to NULL */
@@ -99,8 +98,8 @@ DEFINE_CLEANUP_POINTER(struct remote, remote_close)
  *
  * It fails unless a majority of the voters answers, is not catching up, and holds the same root as the cache. What
  * could be verified is kept in any case, so a command that only reads may continue after an error. Errors:
- * ERR_UNAVAILABLE (the message names the nodes and their reasons), ERR_STALE, ERR_VERSION (the nodes or their status
- * are too old), the nodes' reason for refusing the login, and those of file_write. */
+ * ERR_UNAVAILABLE (the message names the nodes and their reasons), ERR_STALE, ERR_VERSION (the nodes are too old, or
+ * have no status), the nodes' reason for refusing the login, and those of file_write. */
 MUST_CHECK int remote_sync(struct remote *r, struct err *err);
 /* Two syncs that give the same digest have seen the same documents and pending items. */
 void remote_digest(const struct remote *r, uint8_t ret[HASH_LEN]);

@@ -33,12 +33,9 @@
 #define TURNED_AWAY_PAUSE_MS 400u
 #define NODE_TEXT_MAX 300u /* of a reason that a node gives */
 
-/* A node refuses logins with ERR_VERSION while it has no status. One of release 0.10 also does if its status is too
- * old, and refuses a document for that reason with these words. */
-#define STATUS_TOO_OLD ", but the network is at level "
-#define RENEW_STATUS                                                                                                   \
-    "it needs a status that this release has signed: upgrade the signer's host, or run `enfilade document status` "    \
-    "with a status key"
+/* Without a status, a node refuses logins with ERR_VERSION, and refuses a self-signed certificate in the handshake. */
+#define NO_STATUS                                                                                                      \
+    "it has no status yet, so nobody can log in: `enfilade network status --local` on its host shows its state"
 
 static uint64_t time_ms(const struct remote *r)
 {
@@ -62,8 +59,6 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
     int code = remote_code(posted->code);
     if (code == 0)
         return 0;
-    if (bytes_contain(posted->text, STATUS_TOO_OLD))
-        return err_set(&n->err, code, RENEW_STATUS);
 
     CLEANUP(buf_done) struct buf text = {.max = 4 * NODE_TEXT_MAX + 1};
     buf_printable(&text, BYTES(posted->text.p, posted->text.len < NODE_TEXT_MAX ? posted->text.len : NODE_TEXT_MAX));
@@ -135,7 +130,7 @@ static void disconnect(struct remote_connection *c)
 {
     dial_close(c->dial);
     c->dial = NULL;
-    c->is_ready = c->is_introduced = c->lacks_polling = false;
+    c->is_ready = c->is_introduced = false;
     c->login_expires_ms = 0;
     c->sent_count = 0;
 }
@@ -181,7 +176,7 @@ static void on_close(void *arg, const struct err *reason)
     }
 
     if (why.code == ERR_TLS && was_ready)
-        fail(c, ERR_VERSION, RENEW_STATUS);
+        fail(c, ERR_VERSION, NO_STATUS);
     else
         fail(c, why.code, why.text);
 }
@@ -204,14 +199,13 @@ static void on_ready(void *arg, struct conn *, const struct tls_peer *peer)
     }
 
     c->is_ready = c->node->was_reached = true;
-    c->node->level = tls_level(conn_tls(dial_conn(c->dial)));
     c->silent_until_ms = 0;
 }
 
 static const char *denial_text(int code, bool is_greeting, bool has_login)
 {
     if (code == ERR_VERSION)
-        return RENEW_STATUS;
+        return NO_STATUS;
     if (code == ERR_EXPIRED)
         return "its clock differs too much from this host's, or has jumped in the last five minutes";
     if (code == ERR_REFUSED && is_greeting)

@@ -98,7 +98,6 @@ struct remote_connection {
     bool is_view_late;
     struct buf delivered;      /* the hashes of documents that it has sent, which need not be fetched from it again */
     uint64_t confirmed_change; /* without a key: the last change_count at which no root was missing here or there */
-    bool lacks_polling;        /* its release sends the roster only in the answer to Introduce */
     bool is_useless;           /* in this sync, it failed to send what its View lists */
 };
 

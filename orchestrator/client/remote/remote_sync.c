@@ -307,8 +307,8 @@ static bool is_confirmed(const struct remote *r, const struct remote_node *n)
 }
 
 /* A connection begins with Introduce, whose answer may have megabytes. Later, a node sends the newest root once more to
- * show that it has it, and then only what is new. *ret_repeats says that a node must be asked again in another way. */
-static int ask_for_news(struct remote *r, bool *ret_repeats, struct err *err)
+ * show that it has it, and then only what is new. */
+static int ask_for_news(struct remote *r, struct err *err)
 {
     const struct message introduce = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(r->private->root_hash)}};
     struct news_question newest, newer;
@@ -322,17 +322,12 @@ static int ask_for_news(struct remote *r, bool *ret_repeats, struct err *err)
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
         const bool is_first = !n->connection->is_introduced && n->connection->sent_count == 0;
-        if (n->is_voter && (is_first || n->connection->lacks_polling))
+        if (n->is_voter && is_first)
             questions[i] = &introduce;
         else if (n->is_voter)
             questions[i] = is_confirmed(r, n) ? &newer.message : &newest.message;
     }
     (void)remote_ask_each(r, questions, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
-
-    *ret_repeats = false;
-    for (size_t i = 0; i < r->count; i++)
-        if (questions[i] != &introduce && r->nodes[i]->err.code == ERR_REFUSED)
-            r->nodes[i]->connection->lacks_polling = *ret_repeats = true;
     free(questions);
     return 0;
 }
@@ -343,9 +338,9 @@ static int sync_without_login(struct remote *r, struct err *err)
     bool repeats = true;
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && repeats; attempt++) {
         const uint64_t change_count = r->change_count;
-        TRY(ask_for_news(r, &repeats, err));
+        TRY(ask_for_news(r, err));
         TRY(remote_cache_take_introductions(r, err));
-        repeats |= change_count != r->change_count;
+        repeats = change_count != r->change_count;
     }
 
     for (size_t i = 0; i < r->count; i++) {

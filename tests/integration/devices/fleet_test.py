@@ -1,13 +1,11 @@
 #!/usr/bin/python3
 # fleet_test: follows fleets.md with 20 machines at once, revokes some of them, and rotates and removes the key.
 import concurrent.futures
-import contextlib
 import json
 import os
 import re
 import shutil
 import unittest
-from unittest import mock
 
 import yaml
 
@@ -16,7 +14,6 @@ import fleets
 import following
 import founded
 import quote_hook
-import releases
 import world
 from finding_names import findings_named
 from story import story
@@ -365,57 +362,6 @@ class Fitted(Case):
         adding.agree(w, ("alice", "bob"), advice_in(refused.err).removeprefix("enfilade ") + " policy/further --force")
         for secret in (SECRET, "web/new", "web/further"):
             self.assertNotEqual(w.on("vm-1", "secret", "get", secret, code=None).code, 0, secret)
-
-
-@contextlib.contextmanager
-def old_programs(w):
-    old = releases.programs("0.10")
-    with mock.patch.object(founded, "BIN", old), mock.patch.dict(w.env, {"PATH": f"{old}:{os.environ['PATH']}", "ENFILADE_BIN": str(old)}):
-        yield
-
-
-@story
-class OldNode(Case):
-    """Only n3 runs release 0.10."""
-
-    @classmethod
-    def setUpClass(cls):
-        w = ThreePeople("old-fleet")
-        cls.make_fleet(w)
-        w.node("n3", "stop")
-        with old_programs(w):
-            w.node("n3", "start")
-
-    def await_nodes(self):
-        world.until(lambda: all(row["state"] == "serving" for row in self.status()["nodes"]), 30, "all nodes serve")
-
-    def step_1_revoke_publishes_and_names_the_node_that_ignores_it(self):
-        self.await_nodes()
-        self.assertTrue(os.path.samefile(f"/proc/{self.w.pid('n3')}/exe", releases.programs("0.10") / "enfilade-node"))
-        name = self.admit_new("vm-1")
-        self.w.node("n1", "stop")
-        self.assert_opens("vm-1")
-        self.w.node("n1", "start")
-        self.await_nodes()
-        self.assertIn(name, self.w.on("alice", "audit", "report", "--secret", SECRET).out)
-
-        self.assertIn("Upgrade n3,", self.revoke(name, code=4).err)
-        self.revoke("web-1")
-
-        self.w.node("n3", "stop")
-        self.w.node("n3", "start")
-        self.await_nodes()
-        self.assertEqual(self.refusal("vm-1"), "revoked")
-        self.revoke(name)
-
-    def step_2_the_digits_of_a_revoked_workload_do_not_count(self):
-        """Only an earlier release enrols a workload with such a name."""
-        w, name = self.w, "twin." + self.admit_new("vm-2").split(".")[1]
-        with old_programs(w):
-            w.enroll(name)
-            adding.agree(w, ("alice", "carol"), f"add --workloads {name} --for shop/", name)
-        self.revoke(name)
-        self.assert_opens("vm-2")
 
 
 if __name__ == "__main__":

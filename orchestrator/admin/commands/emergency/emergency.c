@@ -117,15 +117,12 @@ static int publish(struct job *j, struct err *err)
     const struct status_request request = {.changes = &j->changes, .wait = REMOTE_WAIT_ALL};
     struct err why = {0};
     int rc = status_publish(j->documents.remote, &request, &j->result, &why);
-    if (rc == 0)
-        return 0;
-
-    if (j->result.status == NULL)
+    if (rc != 0 && j->result.status == NULL)
         return err_set(err, rc, "%s", why.text);
 
-    struct err ignoring = {0};
-    if (machines_check_nodes(&j->documents, &j->changes, &ignoring) != 0)
-        return err_set(err, rc, "%.400s. Run this command again until it succeeds. Also, %s", why.text, ignoring.text);
+    machines_warn(j->documents.shelf, &j->changes);
+    if (rc == 0)
+        return 0;
     return err_set(err, rc,
                    "%.600s. The nodes that have this status already enforce it. Run this command again until it "
                    "succeeds. If a node will not come back, revoke it with `enfilade revoke NODE`",
@@ -193,7 +190,6 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
                        "at most %d policies can be halted at once, so old ones such as %s are still open. Run this "
                        "command again with fewer names",
                        RENEW_CHANGES_MAX, j->unhalted);
-    TRY(machines_check_nodes(&j->documents, &j->changes, err));
     TRY(old_policies_check(j->documents.shelf, &j->changes, err));
     return exit_code;
 }

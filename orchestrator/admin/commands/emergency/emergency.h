@@ -16,7 +16,7 @@ struct emergency_options {
 /* NOLINTEND(bugprone-macro-parentheses) */
 #define EMERGENCY_EXIT_CODES                                                                                           \
     "0 every node has it, 2 usage, an unknown name, no status key or a prefix that is halted only in part, 4 some "    \
-    "nodes lack or ignore it, so run the command again."
+    "nodes lack it, so run the command again."
 
 struct emergency_target {
     const char *kind;   /* such as "workload" */

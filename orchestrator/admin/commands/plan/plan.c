@@ -159,7 +159,7 @@ static size_t count_new_policies(const struct planning *p)
     return count;
 }
 
-/* A dropped policy stays in the status, halted, while there is room. Release 0.10 must plan the same steps. */
+/* A dropped policy stays in the status, halted, while there is room. Release 0.11 must plan the same steps. */
 static bool must_remove_policies(const struct planning *p)
 {
     const struct status *status = &p->status->status;

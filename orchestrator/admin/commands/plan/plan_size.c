@@ -39,7 +39,7 @@ bool plan_size_repeats_by_name(const struct planning *p)
 
 /* One signature of a policy counts for all of the signer's prefixes with that first key, so the lists of a removal grow
  * with the square of the prefixes. Each leaves out the policies of other prefixes only if they do not fit, so that
- * people with release 0.10 plan the same change. */
+ * people with release 0.11 plan the same change. */
 bool plan_size_has_long_lists(const struct planning *p)
 {
     return current_len(p) + lists_len(p) > CAPACITY_CHANGE_MAX;

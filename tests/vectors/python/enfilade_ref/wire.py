@@ -16,7 +16,7 @@ from enfilade_ref.th import sha256
 
 EXPORTER_LABEL = b"EXPERIMENTAL-enfilade-v1"
 WAIT_S = 15.0
-ALPN = b"enfilade/10"
+ALPN = b"enfilade/11"
 
 
 @functools.lru_cache(maxsize=None)
