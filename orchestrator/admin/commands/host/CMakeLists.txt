@@ -5,6 +5,7 @@ target_sources(enfilade-admin PRIVATE
   backup_file.c
   backup_marks.c
   backup_places.c
+  backup_save.c
   certify_command.c
   consent.c
   data_compare.c
