@@ -2,6 +2,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dispatch.h"
+#include <stdlib.h>
 
 #define GROUP(...)
 #define ADMIN(name, ...) extern const struct command name;
@@ -32,9 +33,18 @@ static bool may_ask(void)
     return true;
 }
 
+/* A script's `TMPDIR=$unset` means the default, as it does for mktemp. */
+static void drop_empty_tmpdir(void)
+{
+    const char *directory = getenv("TMPDIR");
+    if (directory != NULL && directory[0] == '\0')
+        (void)unsetenv("TMPDIR");
+}
+
 int main(int argc, char **argv)
 {
     static const struct dispatch_program program = {"enfilade-admin", commands, refuse};
+    drop_empty_tmpdir();
     hardware_key_allow_retries(may_ask);
     return dispatch_main(&program, argc, argv);
 }
