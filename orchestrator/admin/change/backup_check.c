@@ -233,6 +233,8 @@ static int check(struct checking *c, const char *directory, const char *scratch,
 
     struct err why = {0};
     const bool has_documents = merge_documents(c, directory, scratch, &why) == 0;
+    if (why.code == ERR_IO) /* such as a full $TMPDIR, which says nothing about the backup */
+        return err_set(err, ERR_IO, "the backup could not be checked: %s", why.text);
     if (!has_documents)
         buf_printf(&damage->faults, "the documents cannot be restored from these backups alone: %s\n", why.text);
 
