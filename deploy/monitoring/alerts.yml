@@ -427,9 +427,9 @@ groups:
         annotations:
           summary: "The present keys of {{ $labels.instance }} have no recorded backup"
           description: >-
-            The node has no backup of its keys, or its keys or its PIN have changed since the last one.
+            The node has no backup of its keys that is known to be off the host, or its keys or its PIN have changed since the last one.
           action: >-
-            Back up the keys on that host (nodes.md#back-up).
+            Back up the keys of that host to another place (nodes.md#back-up).
           runbook: nodes.md#back-up
 
       - alert: EnfiladeDocumentsLeftOut

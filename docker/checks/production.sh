@@ -158,13 +158,17 @@ host_is_upgraded() {
 
 has_host_backed_up() { [ "$(on_host state backup)" = healthy ]; }
 restore_host() { host_compose run --rm -T admin enfilade node restore /backup/keys.age --identity - <"$work/backup.key"; }
+check_keys() { host_compose exec -T admin enfilade node backup --check /backup/keys.age --identity - <"$work/backup.key"; }
+save_keys() {
+    host_compose exec -T admin enfilade node backup - --recipient "$(grep -o 'age1.*' "$work/backup.key")" >"$work/keys.age" &&
+        host_compose exec -T admin sh -c 'cat >/backup/keys.age' <"$work/keys.age"
+}
 
 host_is_restored() {
     local line
-    on_host inside admin age-keygen >"$work/backup.key" 2>/dev/null
-    succeeds "a backup with keys" host_compose exec -T admin enfilade node backup /backup/keys.age \
-        --recipient "$(grep -o 'age1.*' "$work/backup.key")"
-    same "it leaves only the encrypted file" keys.age "$(ls "$work/host/backup")"
+    (umask 077 && on_host inside admin age-keygen >"$work/backup.key" 2>/dev/null)
+    succeeds "a backup with keys" save_keys
+    succeeds "its copy passes the check" check_keys
     succeeds "the container backup restarts" host_compose restart backup
     eventually "it backs up the data" has_host_backed_up
     succeeds "that backup is complete" on_host inside backup enfilade node backup --check /mnt/enfilade

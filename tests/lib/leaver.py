@@ -79,7 +79,7 @@ WITH_KEY = {
 
 # They run as root on each of the leaver's nodes.
 ON_HOST = {
-    "node backup": ["keys", "--data-only /tmp/data"],
+    "node backup": ["--plaintext keys", "--data-only /tmp/data"],
     "node import": ["/root/early --allow-incomplete"],
     "collateral import": ["/etc/enfilade/node.yaml"],
     "node consent": ["--replace n4 --successor n5=$(printf %064d 1)"],
@@ -98,7 +98,7 @@ ON_HOST = {
     "node wait": ["--wait 1s"],
     "node stop": [""],
     "node start": ["--allow-outage"],
-    "node move": ["moved"],
+    "node move": ["--plaintext moved"],
     "node restore": ["keys --removed --lose-log --dir restored --wait 1s"],
     "network restore": ["/root/early --keys keys --dir network --allow-incomplete --wait 1s"],
     "node reset": ["", "n5 --dir squatter"],

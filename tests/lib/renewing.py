@@ -31,7 +31,7 @@ def back_up(net, *hosts):
     backups = vars(net).setdefault("key_backups", {})
     for host in hosts:
         until(lambda host=host: net[host].run("flock -n /etc/enfilade true", code=None).code == 0, 60, f"the last command on {host} has finished")
-        backups[host] = net[host].run("enfilade node backup keys >&2; tar -c keys | base64; rm -r keys", seconds=90).out
+        backups[host] = net[host].run("enfilade node backup --plaintext keys >&2; tar -c keys | base64; rm -r keys", seconds=90).out
 
 
 def new_host(net, name, number):

@@ -38,8 +38,7 @@ static void describe_hosts(const struct change *c, const struct document *root, 
     }
 
     if (with_new_keys.count > 0)
-        change_words_add(w, WORDS_AFTERWARDS,
-                         "Back up the keys of %s with `enfilade node backup keys.age --recipient RECIPIENT`.",
+        change_words_add(w, WORDS_AFTERWARDS, "Back up the keys of %s with `enfilade node backup` (manual: Back up).",
                          access_names_describe(&with_new_keys).text);
     for (size_t i = 0; i < before->roster.count; i++)
         if (roster_find(after, bytes_str(before->roster.nodes[i].name)) == NULL)

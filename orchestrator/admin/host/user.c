@@ -144,7 +144,9 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
 
     /* /dev/stdin cannot be opened again if it is a socket. */
     bool is_ready = bytes_is(bytes_str(c->in), "/dev/stdin") || redirect(c->in, O_RDONLY, STDIN_FILENO);
-    if (is_ready && !c->prints)
+    if (is_ready && c->out_fd > 0)
+        is_ready = dup2(c->out_fd, STDOUT_FILENO) >= 0;
+    else if (is_ready && !c->prints)
         is_ready = redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO);
     is_ready = is_ready && drop_privileges(u) && enter_directory(u, c);
 

@@ -36,6 +36,7 @@ struct user_command {
     const char *words[USER_WORDS_MAX]; /* program and arguments; the last stays NULL */
     const char *directory;             /* where it runs; NULL: the user's directory */
     const char *in, *out;              /* files, opened with our rights; NULL: /dev/null */
+    int out_fd;                        /* a descriptor in place of `out`, unless it is 0 */
     bool prints;                       /* it writes to this process's output, in place of `out` */
 };
 /* These append to `words`, unless the value is NULL or the flag is not set. */

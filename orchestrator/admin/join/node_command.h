@@ -30,7 +30,7 @@ struct node_command {
     } consent;
     const char *wait;
     uint64_t wait_ms; /* its value, or 0 */
-    bool undo, yes, dry_run, is_data_only, checks, allow_incomplete;
+    bool undo, yes, dry_run, is_data_only, is_plaintext, checks, allow_incomplete;
     bool never_waits; /* --wait 0 */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, json;
 };

@@ -112,7 +112,7 @@ class Hosts(unittest.TestCase):
     @cures("key-backup-missing", "data-backup-missing", "data-backup-single-host", "large-value-unavailable")
     def test_backups(self):
         net, people = self.net, self.people
-        people.placeholders["RECIPIENT"] = backups.recipient()
+        people.placeholders |= {"RECIPIENT": backups.recipient(), "FILE": "/tmp/keys.age"}  # /tmp is another file system
         self.clear(wording.NOT_BACKED_UP)
 
         self.put("shop/large", "large" * 60000)

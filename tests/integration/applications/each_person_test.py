@@ -38,7 +38,7 @@ class Backup(StolenToken):
     """The token in a backup of a node's keys."""
 
     def __init__(self, machine, top):
-        machine.run("rm -rf keys; enfilade node backup keys")
+        machine.run("rm -rf keys; enfilade node backup --plaintext keys")
         self.node, etc = machine.name, pathlib.Path(tempfile.mkdtemp(dir=top))
         with tarfile.open(machine.disk / "root/keys/tokens.tar") as tokens:
             tokens.extractall(etc / "saved")

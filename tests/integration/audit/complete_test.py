@@ -251,7 +251,7 @@ class Complete(unittest.TestCase):
     def restore(self):
         w, shared = self.w, backups.storage(self.w, "shared")
         for node in OPERATORS:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         w.node("n1", "backup", "--data-only", shared)
         for node in OPERATORS:
             w.kill(node)

@@ -84,7 +84,7 @@ class Emptied(unittest.TestCase):
         self.check(self.empty_the_store)
 
     def test_a_restore_has_the_time_of_the_grant(self):
-        self.w.node(NODE, "backup", self.w.dir / "keys")
+        self.w.node(NODE, "backup", "--plaintext", self.w.dir / "keys")
         self.check(self.restore)
 
 

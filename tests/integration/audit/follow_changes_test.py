@@ -151,7 +151,7 @@ class Changes(unittest.TestCase):
         w, shared = self.w, self.w.dir / "shared"
         shared.mkdir()
         altered = self.feed.events(event="altered")
-        on_all(lambda node: w.node(node, "backup", w.dir / f"keys-{node}"))
+        on_all(lambda node: w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}"))
         for node in NODES:
             w.kill(node)
             shutil.rmtree(w.etc(node))

@@ -85,7 +85,7 @@ class Holders(unittest.TestCase):
         self.assertNotIn("supplied_by", self.named(once(self.w, "--cursor", "silent")))
 
     def step_3_a_holder_that_lies_is_named(self):
-        self.w.node(self.author, "backup", self.w.dir / "keys")
+        self.w.node(self.author, "backup", "--plaintext", self.w.dir / "keys")
         self.w.kill(self.author)
         liar, honest, _ = self.others
         events = self.through(self.editing(liar, rename), *SINCE, code=5)

@@ -366,7 +366,7 @@ class Proof(unittest.TestCase):
         w, hosts, before_ms = self.w, ("c1", *self.nodes), self.now_ms() - 60_000
         shared = backups.storage(w, "shared")
         for host in hosts:
-            w.node(host, "backup", w.dir / f"keys-{host}")
+            w.node(host, "backup", "--plaintext", w.dir / f"keys-{host}")
         w.node("n1", "backup", "--data-only", shared)
         for host in hosts:
             w.kill(host)

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import unittest
 
+import backups
 import cases
 import following
 import hardware_keys
@@ -68,10 +69,8 @@ class Survivors(unittest.TestCase):
         net["c1"].run(command_of("enfilade-backup"), seconds=90)
         until(lambda: not renewing.copy_warnings(net), 60, "the names are copied")
 
-        [backup] = blocks_of("Back up", "nodes")
         for name in setup_page.ADDRESSES:
-            recipient = net[name].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
-            net[name].run(backup.replace("RECIPIENT", recipient), seconds=90)
+            backups.follow_recipe(net[name])
         for name in LOST:
             packed = net[name].run("tar -cP keys.age /dev/shm/backup.key | base64").out
             net[name].power_off()

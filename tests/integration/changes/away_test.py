@@ -114,7 +114,7 @@ class AwayDuringRestore(ReturningNode):
         self.addCleanup(w.close)
         shared, lost = backups.storage(w, "shared"), ("n1", "n2", "n3")
         for node in lost:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         w.jump(2 * 86400)  # the data in the key backups is no longer recent
         until(lambda: w.node("c1", "backup", "--data-only", shared, code=None).code == 0, 30, "c1 has saved the data")
         for node in lost:

@@ -120,7 +120,7 @@ class Drop(Case):
     def step_6_a_restore_keeps_the_key_refused(self):
         w, shared = self.w, self.save_data("shared")
         for node in NODES:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
 
         # Frank's cache is from before the change, and gets only the statuses that lack the revocation.
         cache = next(w.home("frank").rglob("status.note")).parent

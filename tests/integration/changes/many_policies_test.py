@@ -250,7 +250,7 @@ class ManyPolicies(unittest.TestCase):
         w.node("n1", "backup", "--data-only", shared)
         w.on("n1", "node", "backup", "--check", shared)  # pay/card has a removed policy, which is no fault of the backup
         for node in NODES:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         self.assertIn("skipped files: 0", w.node("n1", "import", shared).out)
         for node in NODES:
             w.kill(node)

@@ -133,7 +133,7 @@ class ManyRoots(Case):
     def step_8_a_node_is_restored(self):
         w = self.w
         backup = w.home("n2-safe") / "backup"
-        w.node("n2", "backup", backup)
+        w.node("n2", "backup", "--plaintext", backup)
         w.kill("n2")
         shutil.rmtree(w.etc("n2"))
         w.describe_node(w.begin("n2", "node", "restore", backup))

@@ -8,6 +8,7 @@ import subprocess
 import time
 import unittest
 
+import backups
 import cases
 import hardware_keys
 import machines
@@ -166,10 +167,8 @@ class People:
         net = self.net
         hosts = ("c1", "n2", "n3", "n4", "n5")
         until(lambda: net["c1"].run(BACK_UP_DATA, code=None, seconds=90).code == 0, 30, "c1 saves the data")
-        [backup] = blocks_of("Back up", "nodes")
         for name in hosts:
-            recipient = net[name].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
-            net[name].run(backup.replace("RECIPIENT", recipient), seconds=90)
+            backups.follow_recipe(net[name])
         for name in hosts:
             packed = net[name].run("tar -cP keys.age /dev/shm/backup.key | base64").out
             net[name].power_off()

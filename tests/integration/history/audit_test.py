@@ -350,7 +350,7 @@ class Run:
 
     def restore(self):
         w, shared, before_ms = self.w, backups.storage(self.w, "shared"), self.workload.edges[-1]
-        on_all(lambda node: w.node(node, "backup", w.dir / f"keys-{node}"))
+        on_all(lambda node: w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}"))
         w.node("n1", "backup", "--data-only", shared)
         for node in NODES:
             w.kill(node)

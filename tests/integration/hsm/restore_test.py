@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+import backups
 import machines
 import setup_page
 import wording
@@ -68,6 +69,7 @@ class Directory(unittest.TestCase):
     def build(self):
         w = self.w
         w.join("n3", "--existing", "--vendor", "other")
+        backups.state_copied(w.home("n3"), w.etc("n3"))
         for node in ("n1", "n2", "n4"):
             w.join(node)
         w.connect_holders()
@@ -99,7 +101,7 @@ class Directory(unittest.TestCase):
         self.configure("nss")
         self.build()
         self.admit("rotate", "mirror")
-        self.w.node("n3", "backup", "keys")
+        self.w.node("n3", "backup", "--plaintext", "keys")
         self.assertEqual(vendor_keys(self.check("keys")), SHARE_KEYS)
         self.lose_and_restore("keys")
 
@@ -108,7 +110,7 @@ class Directory(unittest.TestCase):
         self.build()
         self.w.node("n3", "rotate", "pin")
         self.admit("rotate", "identity")
-        self.w.node("n3", "backup", "keys")
+        self.w.node("n3", "backup", "--plaintext", "keys")
         self.assertEqual(vendor_keys(self.check("keys")), SHARE_KEYS | {"log", "mirror"})
         self.lose_and_restore("keys")
 
@@ -117,7 +119,7 @@ class Directory(unittest.TestCase):
         self.add_own_log_token()
         self.add_lines(f"softhsm_conf: {self.token.conf}\n")
         self.build()
-        self.assertIn("keys in the HSM of n3", self.w.node("n3", "backup", "keys").err)
+        self.assertIn("keys in the HSM of n3", self.w.node("n3", "backup", "--plaintext", "keys").err)
         self.check("keys")
         self.assertIn("of n3 holds none", self.status())
         self.assertNotRegex(self.status(), UNSAVED.format("n3"))
@@ -142,7 +144,7 @@ class Directory(unittest.TestCase):
             w.node("n3", "start")
 
         without_keys = save_hsm()
-        w.node("n3", "backup", "first")
+        w.node("n3", "backup", "--plaintext", "first")
         for name in ("shop/a", "shop/b"):
             w.on("frank", "secret", "put", name, "--token-key", generate(name))
         with_keys = save_hsm()
@@ -152,7 +154,7 @@ class Directory(unittest.TestCase):
         restore_hsm(without_keys)
         for backup in ("empty", "regenerated"):
             with self.subTest(backup):
-                said = w.node("n3", "backup", backup, code=5).err
+                said = w.node("n3", "backup", "--plaintext", backup, code=5).err
                 self.assertCountEqual(re.findall(r"lacked the key of (\S+) .*keep the vendor's earlier backup", said), ["shop/a", "shop/b"])
                 self.assertIn("replaces no earlier one", said)
                 self.assertCountEqual(json.loads(self.check(backup, code=5).out)["lost"], ["shop/a", "shop/b"])
@@ -160,7 +162,7 @@ class Directory(unittest.TestCase):
 
         restore_hsm(with_keys)
         self.assertIn("lacked the key of shop/a", self.check("regenerated").out)
-        self.assertNotIn("lacked", w.node("n3", "backup", "last").err)
+        self.assertNotIn("lacked", w.node("n3", "backup", "--plaintext", "last").err)
         self.assertNotRegex(self.check("last").out, "lacked|newer")
 
     def test_a_node_whose_log_token_no_backup_holds(self):
@@ -172,12 +174,12 @@ class Directory(unittest.TestCase):
 
         self.assertRegex(self.status(), UNSAVED.format("n3"))
         for command in ("backup", "move"):
-            self.assertIn("as softhsm_conf", w.node("n3", command, "keys", code=2).err)
+            self.assertIn("as softhsm_conf", w.node("n3", command, "--plaintext", "keys", code=2).err)
         self.assertTrue(w.running("n3"))
         self.admit("rotate", "mirror")
 
         self.add_lines(f"softhsm_conf: {self.token.conf}\n")
-        w.node("n3", "backup", "keys")
+        w.node("n3", "backup", "--plaintext", "keys")
         self.check("keys")
         self.assertNotRegex(self.status(), UNSAVED.format("n3"))
 
@@ -244,7 +246,6 @@ class Manual(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.net = Network()
-        cls.operator_key = subprocess.run(["age-keygen"], capture_output=True, check=True).stdout
 
     def wait_until_serving(self, node):
         def states():
@@ -258,11 +259,8 @@ class Manual(unittest.TestCase):
 
     def back_up(self, node):
         """Returns the keys that the drill leaves to the vendor."""
-        machine, recipient = self.net[node], re.search(rb"age1\w+", self.operator_key)[0].decode()
-        machine.run(block_with("RECIPIENT", "Back up", "nodes").replace("RECIPIENT", recipient))
-        drill = block_with("backup.key", "Test the backups", "nodes").split("/mnt/enfilade\n")[1]
-        machine.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
-        return vendor_keys(machine.run(drill.replace("--check keys.age", "--json --check keys.age")))
+        backups.follow_recipe(self.net[node])
+        return vendor_keys(self.net.do(node, f"node backup --json --check keys.age --identity {backups.KEY_PATH}"))
 
     def lose_and_restore(self, node, number):
         net = self.net
@@ -272,7 +270,7 @@ class Manual(unittest.TestCase):
 
         host = net.add(node, number)
         host.run("apt-get install enfilade-node; base64 -d | tar -x", stdin=saved.encode())
-        host.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
+        backups.put_key(host)
         restore = re.sub(r"10\.0\.0\.\d+", host.address, block_with("node restore", "Restore or move a node", "nodes"))
         host.run(f"install -d -o enfilade-tokend {NSS_DIRECTORY}")
         self.assertIn("the vendor's backup", host.run(restore, code=None).err)
@@ -310,7 +308,7 @@ class Manual(unittest.TestCase):
 
     def step_4_an_older_node_is_corrected_lost_and_restored(self):
         net = self.net
-        self.assertIn("as softhsm_conf", net.do("n1", "node backup keys", code=2).err)
+        self.assertIn("as softhsm_conf", net.do("n1", "node backup --plaintext keys", code=2).err)
         remedy = block_with("TOKEN_DIRECTORY", "Move a SoftHSM token", "guides/maintenance")
         net["n1"].run(remedy.replace("TOKEN_DIRECTORY", "/var/lib/softhsm/tokens/*"), seconds=90)
         self.wait_until_serving("n1")

@@ -30,7 +30,7 @@ class FromNothing(unittest.TestCase):
         w.interrupt("n4")
         cls.repeated = w.join("n4")
         cls.ran_early = [node for node in w.waiting if w.running(node) or w.running(node, "tokend")]
-        w.node("c1", "backup", w.home("c1") / "early")  # the command that waits for the first change holds no lock
+        w.node("c1", "backup", "--plaintext", w.home("c1") / "early")  # the command that waits for the first change holds no lock
         w.connect_holders()
         w.enroll("web-1")
         w.first_change()

@@ -30,7 +30,7 @@ class Nodes(unittest.TestCase):
         """Returns a backup. The host then loses its disk."""
         w = self.w
         backup = w.home(f"{host}-safe") / "backup"
-        w.node(host, "backup", backup)
+        w.node(host, "backup", "--plaintext", backup)
         w.kill(host)
         shutil.rmtree(w.etc(host))
         return backup
@@ -92,7 +92,7 @@ class Nodes(unittest.TestCase):
 
     def step_5_a_node_that_still_runs_is_not_restored(self):
         w = self.w
-        w.node("n1", "backup", w.home("n1-safe") / "backup")
+        w.node("n1", "backup", "--plaintext", w.home("n1-safe") / "backup")
         self.assertIn(wording.STILL_ANSWERS, w.node("twin", "restore", w.home("n1-safe") / "backup", w.invitation, code=4).err)
         self.assertEqual(list(w.etc("twin").iterdir()), [])
 

@@ -141,7 +141,7 @@ class Reset(unittest.TestCase):
         self.refused("n4", "No secret has a share on it")
         self.assertTrue(w.running("n4"))
 
-        w.node("n4", "backup", w.etc("n8"))
+        w.node("n4", "backup", "--plaintext", w.etc("n8"))
         self.refused("n8", "is a backup", "n4")
         record = (w.etc("n4") / "counts").read_bytes()
         w.node("n4", "reset", "n4")
@@ -152,7 +152,7 @@ class Reset(unittest.TestCase):
 
     def step_6_the_host_of_a_moved_node_is_reused(self):
         w = self.w
-        w.node("n3", "move", w.dir / "moved")
+        w.node("n3", "move", "--plaintext", w.dir / "moved")
         self.assertIn("`enfilade node reset`", self.join("n3", "n8", code=2).err)
         w.node("n3", "reset", "n3")
         self.assertEqual(self.left("n3"), {"counts"})

@@ -133,17 +133,17 @@ class BuildServer(unittest.TestCase):
             return any("n3" in row["text"] for row in findings_named(self.status(), "key-backup-missing"))
 
         net = self.net
-        net.do("n3", "node backup before", seconds=90)
+        net.do("n3", "node backup --plaintext /tmp/before", seconds=90)
         net.do("n3", "node key release/app --policy release")  # it exists
-        net.do("n3", "node backup --check before")
+        net.do("n3", "node backup --check /tmp/before")
         self.assertFalse(is_unsaved())
 
         net.do("n3", "node key release/new --policy release")
-        self.assertIn("lacks keys that n3 has now", net.do("n3", "node backup --check before", code=5).err)
+        self.assertIn("lacks keys that n3 has now", net.do("n3", "node backup --check /tmp/before", code=5).err)
         self.assertTrue(is_unsaved())
 
-        net.do("n3", "node backup after", seconds=90)
-        net.do("n3", "node backup --check after")
+        net.do("n3", "node backup --plaintext /tmp/after", seconds=90)
+        net.do("n3", "node backup --check /tmp/after")
         self.assertFalse(is_unsaved())
 
     def step_6_a_second_operators_key_signs_the_same_checksums(self):

@@ -32,14 +32,14 @@ class LostKey(unittest.TestCase):
     def assert_further_backup_is_advised(self):
         status = self.status()
         [unsaved] = [row["text"] for row in findings_named(status, "key-backup-missing") if "n3" in row["text"]]
-        self.assertIn("keep all earlier backups", unsaved)
+        self.assertIn("Keep all earlier backups", unsaved)
         self.assertRegex(findings_named(status, "token-key-missing")[0]["text"], "further key backup.* Then .*restore.*Restore or move a node\\)$")
 
     def shown(self):
         return self.net.do("carol", "secret show release/app", code=None, seconds=90).out
 
     def back_up(self, name, code=0):
-        done = self.net.do("n3", f"node backup {name}", code=code, seconds=90)
+        done = self.net.do("n3", f"node backup --plaintext {name}", code=code, seconds=90)
         self.backups[name] = self.net["n3"].run(f"tar -c {name} | base64").out.encode()
         return done.err
 
@@ -114,7 +114,7 @@ class LostKey(unittest.TestCase):
             self.net["n3"].run(f"tar -c newer | age -r {backups.recipient()} | tee keys.age >kept.age; {save}", code=5, seconds=90)
             self.net["n3"].run("cmp keys.age kept.age; test -s keys.age.*")
             self.assert_further_backup_is_advised()
-            self.net["n3"].run(save.replace("keys.age", "further.age"), code=5, seconds=90)
+            self.net["n3"].run(save.replace("keys.age", "/tmp/further.age"), code=5, seconds=90)
             self.assertEqual(self.findings("key-backup-missing", "n3"), [])
         with self.subTest("its check"):
             self.assertIn("incomplete: 1 of 2 secrets would come back", self.net.do("n3", "node backup --check latest", code=5).out)

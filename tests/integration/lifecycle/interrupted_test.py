@@ -83,7 +83,7 @@ def move(w):
         assert not (packed and (w.etc("n2") / "node.yaml").exists()), "two copies could start"
         return packed
     w.node("n2", "stop")
-    survives(w, "n2", ["move", "moved"], "moved", w.dir / "moved", is_done=is_packed)
+    survives(w, "n2", ["move", "--plaintext", "moved"], "moved", w.dir / "moved", is_done=is_packed)
     survives(w, "n2b", ["restore", "moved", w.invitation, "--wait", 0], "pending")
     admit(w, "n2b", "start")
 

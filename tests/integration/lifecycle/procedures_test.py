@@ -105,7 +105,7 @@ class Procedures(unittest.TestCase):
         with open(w.etc("n1") / "node.yaml", "a", encoding="utf-8") as file:
             file.write("limits:\n  denial_days: 7")
         before = salts("n1")
-        self.assertEqual(self.result("n1", "move", moved)["state"], "moved")
+        self.assertEqual(self.result("n1", "move", "--plaintext", moved)["state"], "moved")
         self.refuses("n1", ["start"], 2, "has moved away")
         self.refuses("n1", self.join("n1", "n1"), 2, "has moved away")
 
@@ -133,7 +133,7 @@ class Procedures(unittest.TestCase):
 
     def step_4_keys_rotate_under_the_same_name(self):
         w = self.w
-        self.assertEqual(self.result("n2", "backup", w.dir / "n2.saved")["state"], "saved")
+        self.assertEqual(self.result("n2", "backup", "--plaintext", w.dir / "n2.saved")["state"], "saved")
         self.refuses("n2", ["rotate", "log"], 2, "n2 needs a new name")
         self.assertEqual(self.result("n2", "rotate", "pin")["state"], "rotated")
         self.assertNotEqual((w.etc("n2") / "pin").read_bytes(), (w.dir / "n2.saved/pin").read_bytes())
@@ -148,7 +148,7 @@ class Procedures(unittest.TestCase):
     def step_5_an_old_backup_is_restored_and_the_old_copy_is_shut_out(self):
         w, saved = self.w, self.w.dir / "n2.saved"
         restore = "restore", saved, w.invitation, "--address", w.address("n12")
-        self.refuses("n2", ["backup", saved], 2, "holds a finished backup")
+        self.refuses("n2", ["backup", "--plaintext", saved], 2, "holds a finished backup")
         self.refuses("n3", ["restore", saved], 2, "never overwrites a node")
         shutil.copytree(saved, w.dir / "n2.cut")
         (w.dir / "n2.cut/tokens.tar").write_bytes(b"")
@@ -193,8 +193,8 @@ class NotConnected(unittest.TestCase):
     def test_a_node_without_mirrors_is_restored(self):
         w, documents = self.w, ("--documents", self.w.served)
         w.localnet("start")
-        self.assertIn("n1 is running", self.node("n1", "move", "moved", code=4).err)
-        self.node("n1", "backup", "saved")
+        self.assertIn("n1 is running", self.node("n1", "move", "--plaintext", "moved", code=4).err)
+        self.node("n1", "backup", "--plaintext", "saved")
         w.localnet("stop")
         shutil.rmtree(rosters.host(w, "n1"))
 
@@ -209,7 +209,7 @@ class NotConnected(unittest.TestCase):
     def test_a_configuration_server_moves_and_skips_a_forged_roster(self):
         w, documents, roster = self.w, ("--documents", self.w.dir / "carried"), (self.w.served / "roster.note").read_bytes()
         shutil.copytree(w.served, w.dir / "carried")
-        self.node("c1", "move", "moved")
+        self.node("c1", "move", "--plaintext", "moved")
         self.node("c1b", "restore", "moved", *documents)
         (w.dir / "carried/roster.note").write_bytes(roster.replace(b"region: west", b"region: evil"))
         self.assertIn("skipped", self.node("c1b", "start", *documents).err)

@@ -235,7 +235,8 @@ class Monitoring(unittest.TestCase):
 
         self.assertEqual(back_up(backups.storage(self.w, "data")), 0)
         self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page)
-        self.w.run("node", "backup", self.w.tmp / "keys.age", "--recipient", backups.recipient(), "--dir", self.w.net / "nodes/n1", config=None)
+        keys = backups.storage(self.w) / "keys.age"
+        self.w.run("node", "backup", keys, "--recipient", backups.recipient(), "--dir", self.w.net / "nodes/n1", config=None)
         page = self.metrics.shows(lambda page: page["keys_backed_up"])
         self.replays.is_quiet(held(page | NOBODY_REFUSED))
         self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")

@@ -98,7 +98,7 @@ class Hybrid(unittest.TestCase):
         w.seal(name="resealed", out=w.client_envelope("resealed"))
         for node in testnet.NODES:
             rosters.connect_host(w, node)
-        w.run("node", "backup", w.dir / "early-backup", "--dir", rosters.host(w, "n1"))
+        w.run("node", "backup", "--plaintext", w.dir / "early-backup", "--dir", rosters.host(w, "n1"))
         pids = [w.pid(node, "tokend") for node in testnet.NODES]
         for node in testnet.NODES:
             first, again = (json.loads(add_key(node).out) for _ in range(2))
@@ -219,7 +219,7 @@ class Hybrid(unittest.TestCase):
         self.denied("token", "stripped")
 
     def step_15_the_backup_has_the_key_and_only_locked_memory_has_it_in_the_clear(self):
-        w.run("node", "backup", w.dir / "backup", "--dir", rosters.host(w, "n1"))
+        w.run("node", "backup", "--plaintext", w.dir / "backup", "--dir", rosters.host(w, "n1"))
         with tarfile.open(w.dir / "backup/tokens.tar") as archive:
             archive.extractall(w.dir / "tokens-after", filter="data")
         seed = unwrap_seed(w.dir / "tokens-after")

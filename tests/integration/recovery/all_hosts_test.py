@@ -11,6 +11,7 @@ import re
 import subprocess
 import unittest
 
+import backups
 import cases
 import hardware_keys
 import machines
@@ -34,9 +35,12 @@ class AllHosts(unittest.TestCase):
         """Follows a block of the pages on backups."""
         for names, lines in re.findall(r"(?m)^# on (.*)\n((?:[^#].*\n)+)", block):
             for name in names.split(", "):
-                recipient = re.search(rb"age1\w+", self.operator_keys[name])[0].decode()
-                script = lines.replace("RECIPIENT", recipient).replace("systemctl enable --now enfilade-backup.timer", TIMER_COMMAND)
+                script = lines.replace("systemctl enable --now enfilade-backup.timer", TIMER_COMMAND)
                 self.said += self.net[name].run(script, seconds=90).out
+
+    def save_keys(self):
+        for name, key in self.operator_keys.items():
+            backups.follow_recipe(self.net[name], key)
 
     def put_large(self, name):
         return self.net["carol"].run(f"head -c 700000 /dev/urandom >large; enfilade secret put {name} <large >&2; sha256sum <large").out
@@ -52,7 +56,7 @@ class AllHosts(unittest.TestCase):
             os.rename(self.net[name].disk, self.net.top / f"original-{name}")
             host = self.net.add(name, number + 20)
             host.run("apt-get install enfilade-node; base64 -d >keys.age", stdin=encrypted.encode())
-            host.run("cat >/dev/shm/backup.key", stdin=self.operator_keys[name])
+            backups.put_key(host, self.operator_keys[name])
 
     def check_the_audit(self):
         """Carol has verified the logs before the restore. A copy of what she remembers is given a root that the restore does not follow."""
@@ -106,17 +110,15 @@ class AllHosts(unittest.TestCase):
 
     def test_all_hosts_lost(self):
         net = self.net
-        [with_keys], [timer] = blocks_of("Back up", "nodes"), blocks_of("7. Schedule the backups", "setup")
+        [timer] = blocks_of("7. Schedule the backups", "setup")
         net["bob"].run("cp -r ~/.config/enfilade copy")  # it still pins the founding root
-        self.follow(with_keys)
+        self.save_keys()
         large, old_large = self.put_large("shop/large"), self.put_large("shop/newer")
         net.do("carol", "secret put shop/removed", stdin=b"removed")
         net.do("carol", "secret rm shop/removed --yes", seconds=90)
         self.follow(timer)
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
         [drill] = blocks_of("Test the backups", "nodes")
-        for name, key in self.operator_keys.items():
-            net[name].run("cat >/dev/shm/backup.key", stdin=key)
         self.follow(drill)
         self.assertRegex(self.said, rf"ok: 3 of 3 {wording.SECRETS_COME_BACK}")
 
@@ -156,7 +158,7 @@ class AllHosts(unittest.TestCase):
     def test_without_signers(self):
         """The keys of c1 and n2 are lost with them, so Bob follows the page's section on that."""
         net = self.net
-        self.follow(blocks_of("Back up", "nodes")[0])
+        self.save_keys()
         self.follow(blocks_of("7. Schedule the backups", "setup")[0])
         self.replace_hosts()
 

@@ -109,7 +109,7 @@ class Backups(Case):
         self.put("shop/db", "one")
         self.put("shop/large", LARGE)
         for node in NODES:  # two of them must fetch the large value
-            self.w.node(node, "backup", self.w.dir / f"keys-{node}")
+            self.w.node(node, "backup", "--plaintext", self.w.dir / f"keys-{node}")
             data = self.w.dir / f"keys-{node}/data"
             until(lambda node=node: self.save_data(node)["envelopes"] == 2, 10, f"{node} has both envelopes")
             self.assertEqual(len(list(self.shared.glob(f"{node}/payloads/*"))), 1, node)
@@ -216,7 +216,7 @@ class Backups(Case):
         self.change.unlink()
         for node in NODES:
             shutil.rmtree(w.dir / f"keys-{node}")
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         self.save_data("c1")
 
         def change_policy(line):
@@ -290,7 +290,7 @@ class WithoutData(Case):
         self.put("shop/db", "two")
         for node in ("n1", "n2"):
             keys = w.dir / f"keys-{node}"
-            w.node(node, "backup", keys)
+            w.node(node, "backup", "--plaintext", keys)
             shutil.rmtree(keys / "data")
             for name in ("public-keys", "key-places"):
                 (keys / name).unlink()

@@ -67,7 +67,8 @@ class Damage(Case):
         cls.backup, cls.earlier = cls.shared / "c1", backups.storage(w, "earlier") / "c1"
         cls.first_status = case.status()
         for node in NODES:  # these have no secret
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            backups.state_copied(w.dir / f"keys-{node}", w.etc(node))
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
             w.node(node, "backup", "--check", w.dir / f"keys-{node}")
         cls.status_with_keys = case.status()
 
@@ -281,7 +282,7 @@ class Damage(Case):
                 self.assertIn("keys of n2", self.warnings())
                 self.assertIn("earlier PIN", "".join(self.check(keys, 0, "n2", on_host)["notices"]))
             shutil.rmtree(keys)
-            w.node("n2", "backup", keys)
+            w.node("n2", "backup", "--plaintext", keys)
             self.assertEqual((self.check(keys, 0, "n2", on_host)["secrets"], self.warnings()), (len(VALUES), ""))
 
         key_files = [path for path in w.etc("n2").rglob("*.object") if path.name != "token.object"]
@@ -289,7 +290,7 @@ class Damage(Case):
             for path in key_files:
                 path.rename(path.with_suffix(".lost"))
                 lost.callback(path.with_suffix(".lost").rename, path)
-            self.assertIn("Keep your earlier backup", w.node("n2", "backup", w.dir / "no-keys", code=2).err)
+            self.assertIn("Keep your earlier backup", w.node("n2", "backup", "--plaintext", w.dir / "no-keys", code=2).err)
         self.assertFalse((w.dir / "no-keys").exists())
 
         shutil.rmtree(keys / "data")  # the next case needs c1's backup to be the only one with secrets

@@ -69,8 +69,7 @@ class Disasters(unittest.TestCase):
 
     def carry_backup(self, host, successor, number):
         """The successor is an empty host with the encrypted keys."""
-        recipient = self.net[host].run("rm -f /dev/shm/backup.key; age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
-        self.net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
+        backups.follow_recipe(self.net[host])
         self.add(successor, number, "enfilade-node")
         packed = self.net[host].run("tar -cP keys.age /dev/shm/backup.key | base64").out
         self.net[successor].run("base64 -d | tar -xP", stdin=packed.encode())
@@ -136,8 +135,7 @@ class Disasters(unittest.TestCase):
         self.replace_n2()
 
         for host in hosts:
-            recipient = net[host].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
-            net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
+            backups.follow_recipe(net[host])
         net.do("c1", "node backup --data-only /mnt/enfilade", seconds=90)
         identity = "openssl x509 -pubkey -noout </etc/enfilade/identity.pem"
         old_identities = {net[host].run(identity).out for host in hosts}
@@ -262,7 +260,7 @@ class Disasters(unittest.TestCase):
         with self.subTest("the status asks for a backup of the new status key"):
             self.assertIn("n2", self.lacking_backups())
         case.assert_names(12, "nodes.md#back-up")
-        self.net.do("n2", f"node backup new.age --recipient {backups.recipient()}", seconds=90)
+        backups.follow_recipe(self.net["n2"])
         self.assertNotIn("n2", self.lacking_backups())
         self.assert_opens()
         self.restore_with_removed_status_key()
@@ -549,14 +547,12 @@ class Disasters(unittest.TestCase):
             return net.do("alice", "network status", code=None).out
 
         # The manual's backup and drill leave the host's own keys alone, even in their directory.
-        recipient = net["c1"].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
-        backup = blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient)
-        drill = blocks_of("Test the backups", "nodes")[0].partition("/mnt/enfilade\n")[2]
-        net["c1"].run(f"cp /dev/shm/backup.key .; cd /etc/enfilade\n{backup}{drill}test -s operator.key; cp ~/backup.key /dev/shm", seconds=90)
+        backups.follow_recipe(net["c1"], prefix="cd /etc/enfilade")
+        net["c1"].run("test -s /etc/enfilade/operator.key")
         self.assertNotIn(page, status())
 
         # The directory in an operator's archive may also be called `keys`.
-        net["c1"].run(f"enfilade node backup keys; tar -c keys | age -r {recipient} >keys.age; rm -r keys", seconds=90)
+        net["c1"].run(f"enfilade node backup --plaintext keys; tar -c keys | age -r {backups.recipient()} >keys.age; rm -r keys", seconds=90)
         net["c1"].run("cd /etc/enfilade; rm -r keys operator.key")
         for command in ("revoke web-1", "halt network"):
             with self.subTest(command):

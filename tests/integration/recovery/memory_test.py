@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# memory_test: a backup of the data in memory does not count for a node whose store is on a disk, as users have it.
+# memory_test: a backup in memory does not count for a node whose store is on a disk, as users have it.
 import subprocess
 import sys
 import tempfile
@@ -21,8 +21,13 @@ class Memory(unittest.TestCase):
         self.assertIn("that file system is in memory", w.node("c1", "backup", "--data-only", memory, code=2).err)
         self.assertEqual(list(w.etc("c1").rglob("last-backup")), [])
 
+        backups.save_keys(w, "c1", f"{memory}/keys.age")
+        self.assertEqual(list(w.etc("c1").rglob("backed-up-keys")), [])
+
         w.node("c1", "backup", "--data-only", backups.storage(w))
         self.assertEqual(len(list(w.etc("c1").rglob("last-backup"))), 1)
+        backups.save_keys(w, "c1")
+        self.assertEqual(len(list(w.etc("c1").rglob("backed-up-keys"))), 1)
 
 
 if __name__ == "__main__":

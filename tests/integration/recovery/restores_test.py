@@ -72,7 +72,7 @@ class Restores(unittest.TestCase):
             return list(pool.map(action, nodes))
 
     def save_keys(self, label="keys", nodes=NODES):
-        self.on_all(lambda node: self.w.node(node, "backup", self.here / f"{label}-{node}"), nodes)
+        self.on_all(lambda node: self.w.node(node, "backup", "--plaintext", self.here / f"{label}-{node}"), nodes)
 
     def save_data(self, node, directory):
         directory.mkdir(exist_ok=True)

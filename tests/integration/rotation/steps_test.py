@@ -53,7 +53,7 @@ class Steps(unittest.TestCase):
         Steps.recorded = self.session()
         self.recorded.visit("n1", 1, 1)
         Steps.early_copy = self.steal("early")
-        self.w.run("node", "backup", "early.backup", "--dir", self.w.net / "nodes/n1")
+        self.w.run("node", "backup", "--plaintext", "early.backup", "--dir", self.w.net / "nodes/n1")
         self.refuses("n1", "retire-keys", why="has no old keys")
 
     def step_2_a_malformed_line_or_a_key_that_is_used_twice_is_refused(self):
@@ -164,7 +164,7 @@ class Steps(unittest.TestCase):
 
     def step_9_only_a_backup_with_a_listed_set_of_keys_is_restored(self):
         w = self.w
-        w.run("node", "backup", "late.backup", "--dir", w.net / "nodes/n1")
+        w.run("node", "backup", "--plaintext", "late.backup", "--dir", w.net / "nodes/n1")
         w.localnet("stop", "n1")
         self.assertIn("with other keys", rotation.on_host(w, "n1b", "restore", "early.backup", "--lose-log", code=2).err)
         shutil.rmtree(w.net / "nodes/n1b")

@@ -223,7 +223,7 @@ class Drills(unittest.TestCase):
         self.assertIn("no other remains", self.net.do("carol", "plan network.yaml --allow-outage", code=2).err)
 
         # A node that runs already gets a key. Until the root has it, the host's commands log in through the node.
-        self.net.do("n3", "node backup saved")
+        self.net.do("n3", "node backup --plaintext saved")
         self.net.do("n2", "invite")
         self.net.do("n3", f"node join n3 {self.net.invitation} --address 10.0.0.13:7600 --region north --operator carol --status-key")
         self.assertIn("lacks the status key that n3 has", self.net.do("n3", "node backup --check saved", code=5).err)

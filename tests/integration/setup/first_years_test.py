@@ -9,6 +9,7 @@ import re
 import subprocess
 import unittest
 
+import backups
 import cases
 import hardware_keys
 import machines
@@ -64,7 +65,6 @@ class Company(setup_page.Network):
         self.operators = {"c1": "alice", "n1": "alice", "n2": "bob", "n3": "carol", "n4": "carol"}
         self.timers, self.approvers, self.key_lines = {"c1", "n2"}, ("bob", "carol"), {}
         self.warnings = []  # a pattern for each finding that the company has given cause for
-        self.operator_key = subprocess.run(["age-keygen"], capture_output=True, check=True).stdout
 
     def typed_for(self, command):
         """Each `put` gets a value of its own, so that neither another secret nor an earlier version passes for it."""
@@ -128,8 +128,8 @@ class Company(setup_page.Network):
             until(lambda host=host: self[host].run(BACK_UP_DATA, code=None, seconds=90).code == 0, 10, f"{host} saves the data")
 
     def back_up_keys(self, *hosts):
-        recipient = re.search(rb"age1\w+", self.operator_key)[0].decode()
-        self.follow_block(adapted(*blocks_of("Back up", "nodes"), {"c1, n1, n2, n3, n4": ", ".join(hosts), "RECIPIENT": recipient}))
+        for host in hosts:
+            backups.follow_recipe(self[host])
 
     def import_key(self, *nodes):
         """The key is then on these two nodes. One that has it already keeps its line."""
@@ -147,7 +147,7 @@ class Company(setup_page.Network):
         self.carry(name, "keys.age", self.operators[name])
         self[name].power_off()
         host = renewing.new_host(self, name, number)
-        host.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
+        backups.put_key(host)
         self.carry(self.operators[name], "keys.age", name)
 
         restore = adapted(restore, {"10.0.0.22": host.address, "restore keys.age": f"restore keys.age {invitation}"})

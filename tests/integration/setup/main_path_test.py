@@ -6,6 +6,7 @@ import re
 import subprocess
 import unittest
 
+import backups
 import cases
 import hardware_keys
 import machines
@@ -27,7 +28,6 @@ class MainPath(unittest.TestCase):
     def setUpClass(cls):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
         cls.net, cls.followed = setup_page.Network(), set()
-        cls.operator_key = subprocess.run(["age-keygen"], capture_output=True, check=True).stdout
 
     def blocks(self, heading, page):
         self.followed.update(blocks_of(heading, page))
@@ -95,10 +95,9 @@ class MainPath(unittest.TestCase):
         net = self.net
         net["c1"].run(BACK_UP_DATA, seconds=90)
         until(lambda: "only one host saves the data" in net.do("alice", "network status").out, 20, "the status asks for the second timer")
-        [backup] = self.blocks("Back up", "nodes")
-        net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))
+        self.blocks("Back up", "nodes")
         for host in setup_page.ADDRESSES:
-            net[host].run("cat >/dev/shm/backup.key", stdin=self.operator_key)
+            backups.follow_recipe(net[host])
         net.follow_block(*self.blocks("Test the backups", "nodes"))
 
     def step_05_a_node_is_restored(self):
@@ -106,7 +105,8 @@ class MainPath(unittest.TestCase):
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
         host = net.machines["n2"] = net.add("n2-new", 22)
-        host.run("apt-get install enfilade-node; cat >/dev/shm/backup.key", stdin=self.operator_key)
+        host.run("apt-get install enfilade-node")
+        backups.put_key(host)
         net.carry("bob", "keys.age", "n2")
 
         net.notice(host.run(restore, seconds=90))

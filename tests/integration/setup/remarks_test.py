@@ -58,7 +58,7 @@ class Remarks(unittest.TestCase):
 
     def step_3_workloads_follow_c1_to_a_new_address(self):
         net = self.net
-        net.do("c1", "node move moved", seconds=90)
+        net.do("c1", "node move --plaintext moved", seconds=90)
         net.carry("c1", "moved", "alice")
         net["c1"].power_off()
         net.machines["c1"] = net.add("c1-new", 30)

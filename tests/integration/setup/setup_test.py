@@ -163,7 +163,7 @@ class Setup(unittest.TestCase):
     def test_a_healthy_status_is_short(self):
         net = self.net
         for host in setup_page.ADDRESSES:
-            net.do(host, f"node backup keys.age --recipient {backups.recipient()}")
+            backups.follow_recipe(net[host])
         for host in ("c1", "n2"):
             net[host].run(BACK_UP_DATA, seconds=90)
         until(lambda: "\nok: " in net.do("alice", "network status").out, 10, "the nodes report their backups")

@@ -252,7 +252,7 @@ class Partnership:
 
     def back_up(self):
         for hosts in self.hosts.values():
-            self.net.on_all(hosts, f"node backup keys.age --recipient {backups.recipient()}")
+            self.net.on_all(hosts, f"node backup /tmp/keys.age --recipient {backups.recipient()}")
             self.net.do(hosts[0], "node backup --data-only /tmp/data")
         verdicts.await_ok(lambda: self.net.do(self.honest, "network status --json", code=None).out)
 

@@ -211,11 +211,11 @@ class Backups(unittest.TestCase):
         text = config.read_text()
         self.addCleanup(config.write_text, text)
         config.write_text("".join(line for line in text.splitlines(True) if not line.startswith("softhsm_conf:")))
-        self.assertIn("as softhsm_conf", self.w.node("n2", "backup", "keyless", code=2).err)
+        self.assertIn("as softhsm_conf", self.w.node("n2", "backup", "--plaintext", "keyless", code=2).err)
         self.assertFalse((self.w.home("n2") / "keyless").exists())
 
         config.write_text(text)
-        self.assertNotIn("holds none", self.w.node("n2", "backup", "software").err + self.t.report()["notes"])
+        self.assertNotIn("holds none", self.w.node("n2", "backup", "--plaintext", "software").err + self.t.report()["notes"])
 
 
 if __name__ == "__main__":

@@ -92,7 +92,7 @@ class Dev(unittest.TestCase):
             sed -n 's/^ *Operator .* runs on the host of \\(.*\\):$/\\1/p; s/^ *\\(enfilade node consent --replace .*\\)/\\1/p' "$HOME/report" |
                 while read -r node && read -r command; do eval "$command --dir $node"; done
             enfilade repair
-            enfilade node backup --dir n2 "$HOME/backup"; enfilade node rotate pin --dir n5""")
+            enfilade node backup --plaintext --dir n2 "$HOME/backup"; enfilade node rotate pin --dir n5""")
         self.assertIn("enfilade node consent --replace n1", (self.home / "report").read_text())
 
         self.sh('enfilade dev stop "$1"; mv "$1" moved', directory)

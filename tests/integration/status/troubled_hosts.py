@@ -62,7 +62,7 @@ class TroubledHosts:
     # ---- using and observing
 
     def keys(self, node):
-        return self.w.dir / f"keys-{self.round}-{node}.age"
+        return backups.storage(self.w, "keys") / f"{self.round}-{node}.age"
 
     def put(self, name):
         """The value is so long that its envelope has pages of its own in a store."""
@@ -106,6 +106,7 @@ class TroubledHosts:
             shutil.rmtree(w.etc(node))
             self.disks[node].set()
             (w.dir / f"unplug-{node}").unlink(missing_ok=True)
+        (w.dir / "backup.key").touch(0o600)
         (w.dir / "backup.key").write_bytes(backups.identity())
         for node in NODES:
             w.begin(node, "network", "restore", self.shared, "--keys", self.keys(node), "--identity", w.dir / "backup.key")

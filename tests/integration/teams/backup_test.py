@@ -38,7 +38,7 @@ class Backup(unittest.TestCase):
         self.assertIn(lost, "".join(check()["notices"]))
 
         for node in NODES:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         for node in NODES:
             w.kill(node)
             shutil.rmtree(w.etc(node))

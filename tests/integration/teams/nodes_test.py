@@ -111,7 +111,7 @@ class Removal(unittest.TestCase):
     def step_7_a_restored_network_has_the_removal(self):
         w, nodes, shared = self.w, [*NODES, "c2"], backups.storage(self.w, "shared")
         for node in nodes:
-            w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
         w.node("c1", "backup", "--data-only", shared)
         late = w.removal_of(w.envelope("shop/kept"), "frank", 9)
         for node in nodes:

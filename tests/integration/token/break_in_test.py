@@ -163,8 +163,8 @@ class BreakIn(unittest.TestCase):
         node = next(node for node in NODES if self.counts(node))
         record = w.etc(node) / "counts"
         before = record.read_bytes()
-        w.node(node, "backup", w.dir / "backup")
-        w.node(node, "move", w.dir / "moved")
+        w.node(node, "backup", "--plaintext", w.dir / "backup")
+        w.node(node, "move", "--plaintext", w.dir / "moved")
         self.restore(node, "moved")
         self.assertEqual(record.read_bytes(), before)
         self.assertGreaterEqual(record.stat().st_blocks * 512, len(before))

@@ -6,6 +6,8 @@ target_sources(enfilade-admin PRIVATE
   backup_marks.c
   backup_places.c
   backup_save.c
+  backup_storage.c
+  backup_unpack.c
   certify_command.c
   consent.c
   data_compare.c

@@ -10,8 +10,10 @@
 #include "orchestrator/admin/commands/host/backup_drill.h"
 #include "orchestrator/admin/commands/host/backup_file.h"
 #include "orchestrator/admin/commands/host/backup_marks.h"
+#include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/backup_save.h"
+#include "orchestrator/admin/commands/host/backup_storage.h"
 #include "orchestrator/admin/commands/host/data_import.h"
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -22,12 +24,12 @@
 #include "orchestrator/cli/json.h"
 #include <errno.h>
 #include <inttypes.h>
-#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
+
+#define IF_COPIED "If another tool copies that directory off the host, first add its absolute path as a line to %s"
 
 static void warn_of_vendor_keys(const struct host *h, struct bytes places)
 {
@@ -60,27 +62,6 @@ static int save_data_only(struct host *h, const char *to, struct data_saved *ret
     return 0;
 }
 
-static bool is_in_memory(const char *path)
-{
-    struct statfs st;
-    return statfs(path, &st) == 0 && (st.f_type == TMPFS_MAGIC || st.f_type == RAMFS_MAGIC);
-}
-
-/* Returns when a copy in `to` would be lost together with the store or before it, or NULL. A development network is on
- * one disk by design. A node whose store is in memory is not meant to survive a restart either. */
-static const char *find_loss(const struct host *h, const char *to)
-{
-    const struct path path = path_in(h->state.text, "store");
-    struct stat target, store;
-    if (h->dev_network.text[0] != '\0' || stat(path.text, &store) != 0 || stat(to, &target) != 0)
-        return NULL;
-
-    if (target.st_dev == store.st_dev)
-        return "with the node's store on the same file system";
-    return is_in_memory(to) && !is_in_memory(path.text) ? "at the next restart, as that file system is in memory"
-                                                        : NULL;
-}
-
 static int backup_data_only(struct host *h, struct err *err)
 {
     const struct path to = path_in(h->command->word, h->name);
@@ -91,7 +72,7 @@ static int backup_data_only(struct host *h, struct err *err)
                       to.text, saved.repaired_count);
 
     /* Such a copy says nothing about the backup that the timer keeps elsewhere. */
-    const char *loss = find_loss(h, to.text);
+    const char *loss = backup_storage_find_loss(h, BACKUP_OF_DATA, to.text);
     if (loss == NULL)
         backup_marks_set_data(h, rc == 0, rc != 0 || saved.lost_payload.code != 0);
     TRY(rc);
@@ -99,8 +80,8 @@ static int backup_data_only(struct host *h, struct err *err)
     if (loss != NULL)
         return err_set(err, ERR_CONFIG,
                        "the data was saved in %s, but that does not count as a backup, because it would be lost %s. "
-                       "Mount other storage at %s, and run this command again",
-                       to.text, loss, h->command->word);
+                       "Mount other storage at %s, and run this command again. " IF_COPIED,
+                       to.text, loss, h->command->word, path_in(h->etc.text, BACKUP_STORAGE_COPIED).text);
     if (saved.lost_payload.code != 0)
         return err_set(err, ERR_UNAVAILABLE,
                        "the other data was saved, but %.700s. `enfilade network status` names the remedy",
@@ -160,16 +141,60 @@ static int check_token_files(const struct host *h, struct buf *ret_places, struc
     return 0;
 }
 
-/* Fills a directory that backup_save_begin or backup_file_create has made. *ret_missing says what the backup lacks. */
-static int save_keys(struct host *h, struct bytes places, const char *to, struct err *ret_missing, struct err *err)
+/* ---- the keys */
+
+/* Where a backup is put together. With --plaintext, that is the directory that the user has named. */
+struct target {
+    const char *name; /* for messages */
+    const char *keys, *large;
+    struct backup_file file;
+};
+
+static void target_close(struct target *t)
+{
+    backup_file_close(&t->file);
+}
+
+static bool goes_to_output(const struct node_command *o)
+{
+    return str_equal(o->word, BACKUP_FILE_OUTPUT);
+}
+
+static int target_open(const struct host *h, struct target *t, struct err *err)
+{
+    const struct node_command *o = h->command;
+    t->name = goes_to_output(o) ? "standard output" : o->word;
+    t->keys = o->is_plaintext ? o->word : t->file.directory.text;
+    t->large = o->is_plaintext ? o->word : t->file.disk.text;
+    if (o->is_plaintext)
+        TRY(backup_save_begin(o->word, err));
+    else
+        TRY(backup_file_create(&t->file, &o->recipients, o->word, err));
+
+    node_command_progress(o, "copying %s to %s", h->name, t->name);
+    return 0;
+}
+
+static int target_finish(const struct host *h, const struct target *t, struct err *err)
+{
+    if (!h->command->is_plaintext)
+        TRY(backup_file_link(&t->file, err));
+    return backup_save_finish(t->keys, err);
+}
+
+/* *ret_missing says what the backup lacks. */
+static int save_keys(struct host *h, struct bytes places, const struct target *t, struct err *ret_missing,
+                     struct err *err)
 {
     if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
         TRY(host_network_import(h, err));
-    TRY(backup_save_node(h, "node.yaml", places, to, ret_missing, err));
-    TRY(backup_save_finish(to, err));
+    TRY(backup_save_node(h, "node.yaml", places, t->keys, t->large, ret_missing, err));
+    if (goes_to_output(h->command) && backup_file_is_stream(&t->file))
+        TRY(file_write(path_in(t->keys, BACKUP_STREAMED).text, BYTES_NONE, 0600, err));
+    TRY(target_finish(h, t, err));
 
     warn_of_vendor_keys(h, places);
-    if (h->is_hsm && backup_drill_print_faults(h->command, to) && ret_missing->code == 0)
+    if (h->is_hsm && backup_drill_print_faults(h->command, t->keys) && ret_missing->code == 0)
         (void)err_set(ret_missing, ERR_INTEGRITY, "it lacks what is named above");
     return 0;
 }
@@ -179,51 +204,58 @@ static int report_keys(const struct host *h, const char *to, const struct err *m
 {
     if (missing->code != 0)
         return err_set(err, missing->code,
-                       "the node's present keys were saved in %s, but %.600s. Keep it and all earlier backups", to,
-                       missing->text);
+                       "the node's present keys were saved in %s, but %.600s. Keep it and all earlier backups",
+                       goes_to_output(h->command) ? "this command's output" : to, missing->text);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
                                err, "%s", next);
 }
 
-static int backup_to_directory(struct host *h, struct bytes places, const char *to, struct err *err)
+/* Nothing shows here whether the other end has stored it. */
+static int write_to_output(const struct host *h, const struct target *t, const struct err *missing, struct err *err)
 {
-    struct err missing = {0};
-    TRY(backup_save_begin(to, err));
-    TRY(save_keys(h, places, to, &missing, err));
-    return report_keys(h, to, &missing,
-                       "the directory holds the node's secrets, so encrypt it and keep it off this host. Status counts "
-                       "it once `enfilade node backup --check` has passed here on a decrypted copy",
-                       err);
+    TRY(backup_file_write(&t->file, &h->command->recipients, BACKUP_FILE_OUTPUT, NULL, err));
+
+    const char *next = "keep the output off this host. Status counts it once `enfilade node backup --check` has passed "
+                       "here on a copy";
+    if (!backup_file_is_stream(&t->file))
+        next = "standard output was not a pipe, so status counts the backup only once `enfilade node backup --check` "
+               "has passed here on a copy on other storage";
+    return report_keys(h, BACKUP_FILE_OUTPUT, missing, next, err);
 }
 
-static int backup_to_file(struct host *h, struct bytes places, const char *to, struct err *err)
+static int write_to_file(const struct host *h, struct bytes places, const struct target *t, const struct err *missing,
+                         struct err *err)
 {
-    struct err missing = {0};
-    CLEANUP(backup_file_close) struct backup_file file = {.cleaner = 0};
-    TRY(backup_file_create(&file, to, err));
-    TRY(save_keys(h, places, file.directory.text, &missing, err));
-
     /* The earlier file may have the only copy of what this one lacks. Whoever collects that file does not get this one,
      * so status does not count it. */
+    const char *to = h->command->word;
     char beside[PATH_MAX + 32];
     (void)snprintf(beside, sizeof(beside), "%s.%" PRIu64, to, now_ms());
-    if (missing.code != 0 && path_is_file(to)) {
-        TRY(backup_file_write(&file, &h->command->recipients, beside, NULL, err));
-        const int rc = report_keys(h, beside, &missing, NULL, err);
+    if (missing->code != 0 && path_is_file(to)) {
+        TRY(backup_file_write(&t->file, &h->command->recipients, beside, NULL, err));
+        const int rc = report_keys(h, beside, missing, NULL, err);
         return err_wrap(err, rc, "%s was not replaced, so status counts no new backup until you name a new file", to);
     }
 
-    /* Every node's file is called keys.age in the manual, and one operator may take two to the same USB stick. */
-    struct description next = {"keep the file off this host"};
+    /* One operator may take the files of two nodes to the same USB stick, under the same name. */
     const bool is_foreign = backup_marks_is_foreign(h, to);
+    TRY(backup_file_write(&t->file, &h->command->recipients, to, is_foreign ? beside : NULL, err));
+    backup_marks_set_file(h, to);
+
+    struct description next = {"keep the file off this host"};
+    const char *loss = backup_storage_find_loss(h, BACKUP_OF_KEYS, to);
+    if (loss == NULL)
+        backup_marks_set_keys(h, t->keys, places);
+    else
+        description_add(&next, ". ",
+                        "Status does not count it, because it would be lost %s. Run this command again with a file on "
+                        "other storage, or through ssh (manual: Back up). " IF_COPIED,
+                        loss, path_in(h->etc.text, BACKUP_STORAGE_COPIED).text);
+
     if (is_foreign)
         description_add(&next, ". ", "The file that had this name may be another node's backup, so it is kept as %s",
                         beside);
-
-    TRY(backup_file_write(&file, &h->command->recipients, to, is_foreign ? beside : NULL, err));
-    backup_marks_set_file(h, to);
-    backup_marks_set_keys(h, file.directory.text, places);
-    return report_keys(h, to, &missing, next.text, err);
+    return report_keys(h, to, missing, next.text, err);
 }
 
 static int backup_run(struct host *h, struct err *err)
@@ -235,10 +267,23 @@ static int backup_run(struct host *h, struct err *err)
     CLEANUP(buf_done) struct buf places = {0};
     if (h->is_hsm)
         TRY(check_token_files(h, &places, err));
-    if (h->command->recipients.count > 0)
-        return backup_to_file(h, buf_view(&places), h->command->word, err);
-    return backup_to_directory(h, buf_view(&places), h->command->word, err);
+
+    CLEANUP(target_close) struct target t = {};
+    struct err missing = {};
+    TRY(target_open(h, &t, err));
+    TRY(save_keys(h, buf_view(&places), &t, &missing, err));
+
+    if (h->command->is_plaintext)
+        return report_keys(h, t.keys, &missing,
+                           "the directory holds the node's secrets, so encrypt it and keep it off this host. Status "
+                           "counts it once `enfilade node backup --check` has passed here on a copy on other storage",
+                           err);
+    if (goes_to_output(h->command))
+        return write_to_output(h, &t, &missing, err);
+    return write_to_file(h, buf_view(&places), &t, &missing, err);
 }
+
+/* ---- the move */
 
 /* Without node.yaml the node cannot start here again, so the saved store has the log's last entry. */
 static int disable_node(const struct host *h, struct err *err)
@@ -249,31 +294,49 @@ static int disable_node(const struct host *h, struct err *err)
     return file_sync_folder(config.text, err);
 }
 
+/* The node is disabled before its copy is complete, so that two copies can never start. */
+static int complete_move(const struct host *h, const struct target *t, struct err *err)
+{
+    TRY(disable_node(h, err));
+
+    int rc = target_finish(h, t, err);
+    if (rc == 0 && !h->command->is_plaintext)
+        rc = backup_file_write(&t->file, &h->command->recipients, h->command->word, NULL, err);
+    return rc == 0 ? 0
+                   : err_wrap(err, rc, "the node can no longer start here, so repeat this command until it succeeds");
+}
+
 static int backup_move(struct host *h, struct err *err)
 {
-    const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
+    const struct node_command *o = h->command;
+    const char *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
+
+    /* A move is erased after its restore, so it must not take the place of a backup. */
+    if (!o->is_plaintext && !goes_to_output(o) && access(o->word, F_OK) == 0)
+        return err_set(err, ERR_USAGE, "%s exists: name a new file", o->word);
 
     CLEANUP(buf_done) struct buf places = {0};
     if (h->is_hsm) /* the HSM may be on its way to the new host already */
         TRY(backup_places_find(h, &places, &(bool){false}, err));
 
-    TRY(backup_save_begin(to, err));
+    CLEANUP(target_close) struct target t = {};
+    TRY(target_open(h, &t, err));
     if (h->is_connected && !host_has(h, HOST_MOVED))
         TRY(host_network_import(h, err));
 
+    struct err missing = {}; /* The store has the data too. */
     TRY(host_units_stop_all(h, err));
-    TRY(backup_save_node(h, config, buf_view(&places), to, &(struct err){0}, err)); /* The store has the data too. */
-    TRY(backup_save_store(h, to, err));
-
-    TRY(disable_node(h, err));
-    TRY(backup_save_finish(to, err));
+    TRY(backup_save_node(h, config, buf_view(&places), t.keys, t.large, &missing, err));
+    TRY(backup_save_store(h, t.keys, t.large, err));
+    TRY(complete_move(h, &t, err));
 
     warn_of_vendor_keys(h, buf_view(&places));
-    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "moved", .file = to},
-                               err,
-                               "copy the directory, which holds the node's secrets, to the new host and run `enfilade "
-                               "node restore` there; erase this host once the new one serves");
+    return node_command_finish(
+        o, (struct node_command_result){.node = h->name, .state = "moved", .file = o->word}, err,
+        "copy %s to the new host and run `enfilade node restore` there; erase this host once the "
+        "new one serves",
+        o->is_plaintext ? "the directory, which holds the node's secrets," : "the file");
 }
 
 /* ---- the commands */
@@ -282,48 +345,78 @@ static int check(const struct node_command *o, const char *path, struct err *err
 {
     CLEANUP(backup_file_close) struct backup_file from = {.cleaner = 0};
     TRY(backup_file_open(&from, path, o->identity, err));
-    return backup_drill(o, from.directory.text, err);
+    return backup_drill(o, path, from.directory.text, err);
 }
 
-static int run_backup(void *arguments, struct operands operands, struct err *err)
+/* Every command that copies a node's keys starts here. `alternative` ends the error for a missing option. */
+static int run_with_keys(struct node_command *o, struct operands operands, const char *alternative, struct err *err)
 {
-    const struct node_command *o = arguments;
-    if (o->checks && o->is_data_only)
-        return err_set(err, ERR_USAGE, "--check recognises both kinds of backup, so omit --data-only");
-    if (o->recipients.count > 0 && (o->checks || o->is_data_only))
-        return err_set(err, ERR_USAGE, "--recipient is only for saving the keys, so omit it");
-    if (o->identity != NULL && !o->checks)
-        return err_set(err, ERR_USAGE, "--identity needs --check. To save the keys, give --recipient");
-    if (o->checks)
-        return check(o, operands.at[0], err);
+    const char *to = operands.at[0], *suffix = strrchr(to, '.');
+    const bool looks_encrypted = suffix != NULL && str_equal(suffix, ".age");
+    if (o->recipients.count == 0 && !o->is_plaintext)
+        return err_set(
+            err, ERR_USAGE,
+            "nothing was saved, because the node's keys would not be encrypted. Add --recipient with the public "
+            "key that `age-keygen -o backup.key` prints, or --plaintext for a directory that anybody who gets "
+            "it can use%s",
+            alternative);
+    if (o->is_plaintext && (o->recipients.count > 0 || looks_encrypted || str_equal(to, BACKUP_FILE_OUTPUT)))
+        return err_set(
+            err, ERR_USAGE,
+            "--plaintext writes a directory that is not encrypted. For an encrypted file or standard output, "
+            "give only --recipient");
 
     /* age would repeat a private key in its error. */
     for (size_t i = 0; i < o->recipients.count; i++)
         if (!str_starts_with(o->recipients.at[i], "age1") && !str_starts_with(o->recipients.at[i], "ssh-"))
             return err_set(err, ERR_USAGE, "--recipient must be a public key, which `age-keygen -y backup.key` prints");
-
-    const char *suffix = strrchr(operands.at[0], '.');
-    if (o->recipients.count == 0 && suffix != NULL && str_equal(suffix, ".age"))
-        return err_set(err, ERR_USAGE, "add --recipient with age's public key, or %s would not be encrypted",
-                       operands.at[0]);
-    return host_command_run(arguments, operands, err);
+    return host_command_run(o, operands, err);
 }
 
+static int run_backup(void *arguments, struct operands operands, struct err *err)
+{
+    struct node_command *o = arguments;
+    if (o->checks && o->is_data_only)
+        return err_set(err, ERR_USAGE, "--check recognises both kinds of backup, so omit --data-only");
+    if ((o->recipients.count > 0 || o->is_plaintext) && (o->checks || o->is_data_only))
+        return err_set(err, ERR_USAGE, "%s is only for saving the keys, so omit it",
+                       o->is_plaintext ? "--plaintext" : "--recipient");
+    if (o->identity != NULL && !o->checks)
+        return err_set(err, ERR_USAGE, "--identity needs --check. To save the keys, give --recipient");
+
+    if (o->checks)
+        return check(o, operands.at[0], err);
+    if (o->is_data_only)
+        return host_command_run(o, operands, err);
+    return run_with_keys(o, operands, ". To save only the data, add --data-only", err);
+}
+
+static int run_move(void *arguments, struct operands operands, struct err *err)
+{
+    return run_with_keys(arguments, operands, "", err);
+}
+
+#define KEYS_ROWS                                                                                                      \
+    OPTION_LIST(struct node_command, recipients, "recipient", "KEY",                                                   \
+                "Encrypt FILE to this public key of age. Can be repeated."),                                           \
+        OPTION_FLAG(struct node_command, is_plaintext, "plaintext",                                                    \
+                    "Write the keys and the PIN without encryption, into the new directory DIR.")
+
 static const struct command_option backup_options[] = {
-    OPTION_LIST(struct node_command, recipients, "recipient", "KEY",
-                "Encrypt FILE to this public key of age. Can be repeated."),
+    KEYS_ROWS,
     OPTION_FLAG(struct node_command, is_data_only, "data-only",
                 "Save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes. Each run adds "
                 "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something: "
                 "if the node's store is damaged, cannot be written or lacks what the other nodes have, or if no "
-                "majority of them answers. Such a run deletes nothing. The exit code is 2 if DIR is on the store's "
-                "file system or in memory, where the backup is written but does not count."),
+                "majority of them answers. Such a run deletes nothing. The exit code is 2 if DIR would be "
+                "lost with the host. The backup is then written, but does not count."),
     OPTION_FLAG(struct node_command, checks, "check",
                 "Save nothing, and check a backup of any form, or a directory of backups. This works on any machine, "
                 "without root or a network. It counts the secrets that would come back if all nodes had their keys, "
                 "and names the others. A signing key that a node's key backup lacks does not count. Saved keys are "
                 "compared with the node's present ones, as far as this machine knows them, and on the node's host so "
-                "is the PIN. There, status then counts a backup of the present keys that has passed. A data backup "
+                "is the PIN. There, status then counts a backup of the present keys that has passed, if it went to a "
+                "pipe or would not be lost with the host. A data backup "
                 "that is older than a day gets a notice. It names each key that only the HSM vendor's backup can have. "
                 "The exit code is 5 if the keys are outdated, if one in SoftHSM was not saved, if no backup in DIR has "
                 "an intact copy of some file, or if the last run failed and no other backup is recent."),
@@ -332,7 +425,7 @@ static const struct command_option backup_options[] = {
 };
 
 const struct command command_node_backup = {
-    .operands = "FILE|DIR",
+    .operands = "FILE|-|DIR",
     .operands_min = 1,
     .operands_max = 1,
     HOST_COMMAND(backup_options),
@@ -341,21 +434,28 @@ const struct command command_node_backup = {
         "envelopes, large values and collateral. It does not include the log, which the mirrors have. The node keeps "
         "running. The command saves nothing if SoftHSM's files lack a key, or are not where softhsm_conf in "
         "tokend.yaml says.\n\n"
-        "With --recipient, FILE is a tar archive that age has encrypted. Meanwhile the keys are in /dev/shm, and the "
-        "data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key ends with an error. It is still "
-        "written, but beside an earlier FILE and not over it. An earlier FILE that this node has not written is "
-        "renamed.\n\n"
-        "Without --recipient, the backup is a new directory that is not encrypted, for other tools of encryption. "
-        "Status counts it only once --check has passed on it.\n\n"
+        "The keys need --recipient or --plaintext. FILE is a tar archive that age has encrypted. Meanwhile the keys "
+        "are "
+        "in /dev/shm, and the data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key ends with an "
+        "error. It is still written, but beside an earlier FILE and not over it. An earlier FILE that this node has "
+        "not "
+        "written is renamed. With -, the archive goes to standard output, which must not be a terminal, and the result "
+        "goes to standard error.\n\n"
+        "Status counts a backup only if it would outlive the host. One in memory, or on the file system of the store "
+        "or "
+        "of the saved keys, counts only if /etc/enfilade/" BACKUP_STORAGE_COPIED " lists its directory or one above "
+        "it. Write there, as absolute paths on separate lines, the directories that another tool copies off the host. "
+        "Standard output and a plaintext directory count only once --check has passed on them.\n\n"
         "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, settings "
         "and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a week later.",
-    .example = "enfilade node backup keys.age --recipient age1...\n"
+    .example = "enfilade node backup /mnt/stick/n1-keys.age --recipient age1...\n"
                "enfilade node backup --data-only /mnt/enfilade",
     HOST_DEFAULTS(.on_host = backup_run),
     .run = run_backup,
 };
 
-static const struct command_option common_options[] = {
+static const struct command_option move_options[] = {
+    KEYS_ROWS,
     HOST_ROWS,
 };
 
@@ -383,12 +483,15 @@ const struct command command_node_import = {
 };
 
 const struct command command_node_move = {
-    .operands = "DIR",
+    .operands = "FILE|-|DIR",
     .operands_min = 1,
     .operands_max = 1,
-    HOST_COMMAND(common_options),
-    .description = "DIR must be new, and is not encrypted. Pass it to `enfilade node restore` on the new host.",
-    .example = "enfilade node move /root/n1.moved",
+    HOST_COMMAND(move_options),
+    .description =
+        "It needs --recipient or --plaintext, and FILE or DIR must be new. With -, the encrypted file goes to "
+        "standard output. Meanwhile the keys are in /dev/shm, and the data and the store are in $TMPDIR or "
+        "/var/tmp. Pass the result to `enfilade node restore` on the new host.",
+    .example = "enfilade node move /root/n1-moved.age --recipient age1...",
     HOST_DEFAULTS(.on_host = backup_move),
-    .run = host_command_run,
+    .run = run_move,
 };

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
+#include "orchestrator/admin/commands/host/backup_storage.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
@@ -17,6 +18,7 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
+#include <unistd.h>
 
 /* The node may have lost a signing key that only this backup has. */
 #define MAKE_NEW "make a new one, and keep this one until the new one passes this check\n"
@@ -117,10 +119,25 @@ static bool has_passed(const struct backup_check *c)
     return c->damage.faults.len == 0 && c->lost_count == 0;
 }
 
+/* The copy of a stream has come back for this check, so its place says nothing. */
+static void mark_if_safe(const struct host *here, const char *source, const char *directory, struct bytes places)
+{
+    const bool is_stream = path_exists(directory, BACKUP_STREAMED);
+    const char *loss = is_stream ? NULL : backup_storage_find_loss(here, BACKUP_OF_KEYS, source);
+    if (loss == NULL)
+        backup_marks_set_keys(here, directory, places);
+    else
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: this check does not make status count %s, because it would be lost %s. Check a "
+            "copy on other storage, or a backup that ssh has carried away (manual: Back up)\n",
+            source, loss);
+}
+
 /* This is the last check. Each of its notices means that the backup may be outdated, so status does not count it then.
  */
-static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,
-                         struct backup_check *c)
+static void compare_keys(const struct host *saved, const char *source, const char *directory, struct bytes keys,
+                         struct bytes places, struct backup_check *c)
 {
     struct backup_damage *d = &c->damage;
     const size_t notices_len = d->notices.len;
@@ -144,7 +161,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
         buf_printf(&d->faults, "the backup lacks keys that %s has now: " MAKE_NEW, saved->name);
 
     if (is_on_host && has_passed(c) && d->notices.len == notices_len)
-        backup_marks_set_keys(&here, directory, places);
+        mark_if_safe(&here, source, directory, places);
     host_close(&here);
 }
 
@@ -161,7 +178,7 @@ static void name_absent_keys(struct bytes places, struct backup_damage *d)
         buf_str(&d->faults, "the backup lacks the node's keys that are in SoftHSM, so a restore would fail: " MAKE_NEW);
 }
 
-static void check_keys(struct host *saved, const char *directory, struct backup_check *c)
+static void check_keys(struct host *saved, const char *source, const char *directory, struct backup_check *c)
 {
     struct backup_damage *d = &c->damage;
     const struct user_command sums = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
@@ -182,7 +199,7 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
 
     struct buf keys;
     if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
-        compare_keys(saved, directory, buf_view(&keys), buf_view(&places), c);
+        compare_keys(saved, source, directory, buf_view(&keys), buf_view(&places), c);
     else
         buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
     buf_done(&keys);
@@ -254,6 +271,14 @@ static bool is_key_lost(void *saved_keys, const struct document *d, bool is_curr
     return !is_saved && e->stages[e->stage_count - 1].count == 1;
 }
 
+/* Messages name the place where the data is, and not the link in memory that leads there. */
+static struct path find_data(const char *directory)
+{
+    const struct path data = path_in(directory, BACKUP_DATA);
+    struct path target = {};
+    return readlink(data.text, target.text, sizeof(target.text) - 1) > 0 ? path_in(directory, target.text) : data;
+}
+
 /* An older backup has no list of its keys. A hardware HSM's list without fingerprints may be only a guess. */
 static int check_data_with_keys(const struct node_command *o, const char *directory, struct backup_check *ret,
                                 struct err *err)
@@ -270,7 +295,7 @@ static int check_data_with_keys(const struct node_command *o, const char *direct
     buf_init(&k.faults, BACKUP_LIST_MAX);
     buf_init(&k.notices, BACKUP_LIST_MAX);
     const struct backup_token_keys keys = {is_key_lost, &k};
-    const int rc = backup_check(path_in(directory, BACKUP_DATA).text, can_compare ? &keys : NULL, ret, err);
+    const int rc = backup_check(find_data(directory).text, can_compare ? &keys : NULL, ret, err);
     if (rc == 0) {
         buf_put(&ret->damage.faults, buf_view(&k.faults));
         buf_put(&ret->damage.notices, buf_view(&k.notices));
@@ -362,7 +387,7 @@ static int report(const struct backup_check *c, bool as_json)
     return code == EXIT_DONE && !is_complete ? EXIT_INTEGRITY : code;
 }
 
-int backup_drill(const struct node_command *o, const char *directory, struct err *err)
+int backup_drill(const struct node_command *o, const char *source, const char *directory, struct err *err)
 {
     const bool has_keys = is_key_backup(directory);
     const struct path data = path_in(directory, BACKUP_DATA);
@@ -384,7 +409,7 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     }
 
     if (has_keys)
-        check_keys(&(struct host){.command = o}, directory, &c);
+        check_keys(&(struct host){.command = o}, source, directory, &c);
     check_date(&c.damage, has_keys);
     return report(&c, o->json);
 }

@@ -4,9 +4,10 @@
 
 #include "orchestrator/admin/join/node_command.h"
 
-/* Prints the result, and returns the exit code. It needs no host, and takes no lock. On the node's host, it marks a
- * backup of the present keys that has passed. */
-MUST_CHECK int backup_drill(const struct node_command *o, const char *directory, struct err *err);
+/* Prints the result, and returns the exit code. It needs no host, and takes no lock. `directory` is `source`, or what
+ * was unpacked from it. On the node's host, it marks a backup of the present keys that has passed, unless that would be
+ * lost with the host. */
+MUST_CHECK int backup_drill(const struct node_command *o, const char *source, const char *directory, struct err *err);
 /* Prints on stderr what a new key backup lacks. Returns false if it is complete. */
 bool backup_drill_print_faults(const struct node_command *o, const char *directory);
 

@@ -18,10 +18,10 @@
 
 #define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
 
-static const char *const files[] = {"node.yaml",     "identity.pem", "identity.key",  "tokend.yaml",
-                                    "pin",           "log-pin",      "softhsm2.conf", "tokens.tar",
-                                    "documents.tar", "store.tar",    "status.pem",    BACKUP_CONNECTED,
-                                    BACKUP_KEYS,     "counts.tar",   BACKUP_PLACES,   HOST_LOCAL_NAMES};
+static const char *const files[] = {"node.yaml",      "identity.pem",   "identity.key", "tokend.yaml",   "pin",
+                                    "log-pin",        "softhsm2.conf",  "tokens.tar",   "documents.tar", BACKUP_STORE,
+                                    "status.pem",     BACKUP_CONNECTED, BACKUP_KEYS,    "counts.tar",    BACKUP_PLACES,
+                                    HOST_LOCAL_NAMES, BACKUP_STREAMED};
 #define FILE_COUNT COUNT_OF(files)
 
 int backup_save_begin(const char *to, struct err *err)
@@ -39,6 +39,13 @@ int backup_save_begin(const char *to, struct err *err)
     return file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
 }
 
+/* A program that writes to its standard output cannot name the place that is full. */
+static int run_writing(const struct user *u, const struct user_command *c, const char *place, struct err *err)
+{
+    const int rc = user_run(u, c, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s was not written", place);
+}
+
 int backup_save_finish(const char *to, struct err *err)
 {
     const struct path sums = path_in(to, UNFINISHED);
@@ -51,8 +58,8 @@ int backup_save_finish(const char *to, struct err *err)
         count++;
     }
 
-    TRY(user_run(USER_SELF, &sum, err));
-    TRY(user_run(USER_SELF, &sync, err));
+    TRY(run_writing(USER_SELF, &sum, to, err));
+    TRY(run_writing(USER_SELF, &sync, to, err));
 
     /* The backup counts as complete from this rename on, so all files are on the disk before it. */
     if (rename(sums.text, path_in(to, BACKUP_SUMS).text) != 0)
@@ -65,7 +72,7 @@ static int pack(const struct user *u, const char *directory, const char *what, s
     const struct user_command c = {.words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what},
                                    .directory = directory,
                                    .out = to.text};
-    return user_run(u, &c, err);
+    return run_writing(u, &c, to.text, err);
 }
 
 /* Saves softhsm2.conf without the line that names the token directory. */
@@ -123,12 +130,11 @@ static int save_token(const struct host *h, struct bytes places, const char *to,
     return pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
 }
 
-/* The keys are worth saving even if the documents or the store are damaged, so the caller goes on after an error. The
- * data's directory may be a link. */
+/* The keys are worth saving even if the documents or the store are damaged, so the caller goes on after an error. */
 static int save_data(struct host *h, const char *config, const char *to, struct err *err)
 {
     struct data_saved saved;
-    const struct path data = path_in(to, path_exists(to, BACKUP_DATA) ? BACKUP_DATA "/." : BACKUP_DATA);
+    const struct path data = path_in(to, BACKUP_DATA);
     TRY(host_read_documents(h, err));
     TRY(data_save(h, config, data.text, &saved, err));
     *err = saved.incomplete;
@@ -147,14 +153,13 @@ static int save_public_keys(struct host *h, const char *to, struct err *err)
     return file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
 }
 
-int backup_save_node(struct host *h, const char *config, struct bytes places, const char *to, struct err *ret_missing,
-                     struct err *err)
+int backup_save_node(struct host *h, const char *config, struct bytes places, const char *to, const char *large,
+                     struct err *ret_missing, struct err *err)
 {
-    node_command_progress(h->command, "copying %s to %s", h->name, h->command->word);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
-    if (save_data(h, config, to, ret_missing) != 0)
+    if (save_data(h, config, large, ret_missing) != 0)
         (void)err_wrap(ret_missing, ERR_UNAVAILABLE, "it may lack secrets");
     TRY(save_public_keys(h, to, err));
 
@@ -182,9 +187,9 @@ static int save_counts(const struct host *h, const char *to, struct err *err)
     return pack(&h->token_user, directory, COUNTS_FILE, path_in(to, "counts.tar"), err);
 }
 
-int backup_save_store(const struct host *h, const char *to, struct err *err)
+int backup_save_store(const struct host *h, const char *to, const char *large, struct err *err)
 {
     if (path_exists(h->state.text, "store"))
-        TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
+        TRY(pack(&h->node_user, h->state.text, "store", path_in(large, BACKUP_STORE), err));
     return h->is_hsm ? save_counts(h, to, err) : 0;
 }

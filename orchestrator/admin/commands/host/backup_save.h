@@ -6,12 +6,12 @@
 
 /* Makes the directory. ERR_USAGE unless it is new, empty, or left by an interrupted run. */
 MUST_CHECK int backup_save_begin(const char *to, struct err *err);
-/* Saves the configuration `config`, the keys and the data. *ret_missing says why the data is incomplete, or keeps the
- * code 0. */
+/* Saves the configuration `config` and the keys in `to`, and the data in `large`, which may be the same directory.
+ * *ret_missing says why the data is incomplete, or keeps the code 0. */
 MUST_CHECK int backup_save_node(struct host *h, const char *config, struct bytes places, const char *to,
-                                struct err *ret_missing, struct err *err);
-/* Adds the store and tokend's counts. The node must be stopped. */
-MUST_CHECK int backup_save_store(const struct host *h, const char *to, struct err *err);
+                                const char *large, struct err *ret_missing, struct err *err);
+/* Adds the store in `large`, and tokend's counts in `to`. The node must be stopped. */
+MUST_CHECK int backup_save_store(const struct host *h, const char *to, const char *large, struct err *err);
 /* Writes the checksums, by which the backup is complete. */
 MUST_CHECK int backup_save_finish(const char *to, struct err *err);
 

@@ -8,7 +8,7 @@
 
 #define HOST_JOINED "joined" /* in `etc`: the hash of the roster that was in force when `node join` first ran */
 
-#define HOST_BACK_UP_KEYS "`enfilade node backup keys.age --recipient RECIPIENT`"
+#define HOST_BACK_UP_KEYS "back up the keys with `enfilade node backup` (manual: Back up)"
 
 /* Rows for their tables of options. */
 #define HOST_ROWS                                                                                                      \

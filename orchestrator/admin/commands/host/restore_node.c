@@ -140,7 +140,7 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
 
     /* While the roster has the backup's identity, no other copy has run since. */
     *ret_has_store =
-        path_exists(from, "store.tar") && roster_entry_has_identity(listed, path_in(from, "identity.pem").text);
+        path_exists(from, BACKUP_STORE) && roster_entry_has_identity(listed, path_in(from, "identity.pem").text);
     return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
 }
 
@@ -368,9 +368,9 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
     TRY(host_keys_prepare(h, err));
     TRY(put_status_key(h, from, err));
     if (with_store)
-        TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
+        TRY(unpack(&h->node_user, path_in(from, BACKUP_STORE), h->state.text, "go=", err));
 
-    if (!h->is_hsm && !path_exists(from, "store.tar")) /* a server keeps its keys, but a move is no backup of them */
+    if (!h->is_hsm && !path_exists(from, BACKUP_STORE)) /* a server keeps its keys, but a move is no backup of them */
         backup_marks_set_keys(h, from, BYTES_NONE);
     if (!h->is_hsm)
         return put_server_key(h, from, err);

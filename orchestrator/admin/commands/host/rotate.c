@@ -67,7 +67,7 @@ static int rotate_run(struct host *h, struct err *err)
         TRY(host_keys_change_pin(h, err));
         backup_marks_clear_keys(h);
         return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "rotated"}, err,
-                                   "run " HOST_BACK_UP_KEYS ", and destroy older backups: they have the old PIN");
+                                   HOST_BACK_UP_KEYS ", and destroy older backups: they have the old PIN");
     }
 
     TRY(host_network_require(h, err));

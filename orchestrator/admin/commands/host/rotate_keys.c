@@ -65,7 +65,7 @@ int rotate_keys_begin(struct host *h, struct err *err)
     roster_keys_set(n, token.oldest, &token.newest);
     drop_outdated_attestation(h);
 
-    node_command_progress(h->command, "run " HOST_BACK_UP_KEYS " now, because older backups lack the new keys");
+    node_command_progress(h->command, HOST_BACK_UP_KEYS " now, because older backups lack the new keys");
     return entry_hand_out(
         h, (struct node_command_result){.node = h->name, .state = "rotated"},
         "run `enfilade repair`, have the owners reseal the other secrets and withdraw their older versions, then run "
@@ -164,7 +164,7 @@ static int rotate_keys_destroy(struct host *h, struct err *err)
 
     result.state = "destroyed";
     return node_command_finish(h->command, result, err,
-                               "run " HOST_BACK_UP_KEYS
+                               HOST_BACK_UP_KEYS
                                ", and destroy all older backups of the node and its HSM: they hold the old keys");
 }
 

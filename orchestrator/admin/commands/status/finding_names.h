@@ -198,7 +198,7 @@
     X(DATA_BACKUP_DAMAGED, WARNING, WARNING, "A backup of the data is damaged or incomplete.")                         \
     X(DATA_BACKUP_DATED_AHEAD, WARNING, WARNING, "A backup of the data is dated in the future, and does not count.")   \
     X(DATA_BACKUP_SINGLE_HOST, OK, OK, "Only one host saves the data.")                                                \
-    X(KEY_BACKUP_MISSING, WARNING, WARNING, "A node's present keys have no recorded backup.")                          \
+    X(KEY_BACKUP_MISSING, WARNING, WARNING, "A node's present keys have no recorded backup off the host.")             \
     X(KEY_BACKUP_WITHOUT_HSM, OK, OK,                                                                                  \
       "A backup of a node's keys holds none of the HSM's keys. [Save those with the vendor's "                         \
       "tool](../guides/hsms.md#back-up-and-restore).")

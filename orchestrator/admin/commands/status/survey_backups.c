@@ -12,6 +12,14 @@
 #define LINE_MAX_LEN 2048u
 #define START_TIMER                                                                                                    \
     "mount other storage than the host's disk at /mnt/enfilade and run `systemctl enable --now enfilade-backup.timer`"
+#define UNLESS_COPIED                                                                                                  \
+    ". If another tool copies that directory off the host, list it in /etc/enfilade/copied-directories instead of "    \
+    "mounting"
+#define SAVE_KEYS                                                                                                      \
+    " have no recorded backup off the host; run `enfilade node backup FILE --recipient RECIPIENT` there, with a new "  \
+    "FILE on other storage than the host's disk and the operator's public key of age. Without such storage, carry "    \
+    "the "                                                                                                             \
+    "backup away with ssh, and check it there (manual: Back up)"
 
 uint64_t survey_backups_newest(const struct survey *s, const char **ret_node)
 {
@@ -70,12 +78,9 @@ static const struct {
     {FINDING_DATA_BACKUP_DATED_AHEAD, is_dated_ahead, "the data backup of ",
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
-    {FINDING_KEY_BACKUP_MISSING, needs_new_backup, "the present keys of ",
-     " have no recorded backup; run `enfilade node backup keys.age --recipient RECIPIENT` there, with the operator's "
-     "public key of age, and keep that file off the host (manual: Back up)"},
+    {FINDING_KEY_BACKUP_MISSING, needs_new_backup, "the present keys of ", SAVE_KEYS},
     {FINDING_KEY_BACKUP_MISSING, needs_further_backup, "the present keys of ",
-     " have no recorded backup; run `enfilade node backup FILE --recipient RECIPIENT` there with a new FILE, and keep "
-     "all earlier backups, because one may have the missing key (manual: Back up)"},
+     SAVE_KEYS ". Keep all earlier backups, because one may have the missing key"},
     {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",
      " holds none of the HSM's keys, which only the vendor's tool can save"},
 };
@@ -119,13 +124,13 @@ static void find_data_backups(struct survey *s)
     const uint64_t time_ms = survey_backups_newest(s, &node);
     if (time_ms == 0)
         findings_add(s, FINDING_DATA_BACKUP_MISSING, NULL,
-                     "no node that answers has backed up the data; " START_TIMER " on two hosts");
+                     "no node that answers has backed up the data; " START_TIMER " on two hosts" UNLESS_COPIED);
     else if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)
         findings_add(s, FINDING_DATA_BACKUP_OLD, NULL,
                      "the newest data backup is older than a day; check enfilade-backup.timer and its journal");
     else if (has_single_data_backup(s))
         findings_add(s, FINDING_DATA_BACKUP_SINGLE_HOST, NULL,
-                     "only one host saves the data; " START_TIMER " on a second host");
+                     "only one host saves the data; " START_TIMER " on a second host" UNLESS_COPIED);
 }
 
 void survey_backups_find(struct survey *s)

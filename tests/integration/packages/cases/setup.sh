@@ -103,7 +103,7 @@ run n1 'enfilade node rotate mirror'
 admit_again n1 alice
 
 on n2 <<'S'
-enfilade node backup backup
+enfilade node backup --plaintext backup
 enfilade node stop
 rm -r /etc/enfilade /var/cache/enfilade /var/lib/enfilade-{node,tokend}
 S
