@@ -4,17 +4,30 @@
 #ifndef ENFILADE_DOCUMENTS_DATA_EXPORT_H
 #define ENFILADE_DOCUMENTS_DATA_EXPORT_H
 
-#include "common/crypto/note.h"
+#include "common/documents/document.h"
 
 enum data_export_kind {
     DATA_EXPORT_TEXT = 't',        /* a signed note, or a part of an inventory or status */
     DATA_EXPORT_COLLATERAL = 'c',  /* a packed Pieces message */
     DATA_EXPORT_CATCHING_UP = 'w', /* empty: the node has not yet copied the other nodes' documents into this store */
     DATA_EXPORT_DAMAGED = 'd',     /* empty: a stored document is damaged, and was left out */
-    DATA_EXPORT_SET_ASIDE = 'a',   /* an envelope that does not count, because its signer has left the team */
+    DATA_EXPORT_SET_ASIDE = 'a',   /* an envelope or record that does not count, because its signer has left the team */
+    DATA_EXPORT_HOLD = 'h',        /* a struct data_export_hold, from data_export_hold_write */
 };
 #define DATA_EXPORT_HEAD_LEN 9u
 #define DATA_EXPORT_ROW_MAX ((size_t)4 * NOTE_MAX)
+
+/* On the control socket, a Publish with this text and one of the last two rows brings that row back. */
+#define DATA_EXPORT_ASIDE_MARK "enfilade: set-aside/v1\n"
+
+/* Keeps a secret's versions closed after the record that closed them was set aside (node/documents/record_history.h).
+ */
+struct data_export_hold {
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+    uint64_t closed_below, number, root_issued_ms;
+};
+void data_export_hold_write(const struct data_export_hold *h, struct buf *out);
+bool data_export_hold_read(struct bytes text, struct data_export_hold *ret); /* false for any other text */
 
 /* Files in the node's state directory. The first has the keys in the host's last key backup (backup_keys.h). */
 #define DATA_EXPORT_KEYS_FILE "backed-up-keys"

@@ -1,7 +1,7 @@
 /* record_history: keeps a secret's last superseded records, in case the signer of a later one leaves the team.
  *
- * It counts against the owner's quota. It is in no feed and no backup. The functions run on any thread, in the caller's
- * transaction.
+ * It counts against the owner's quota. It is in no feed, and a backup has only the hold. The functions run on any
+ * thread, in the caller's transaction.
  *
  *   table STORE_FEED
  *   "past/" owner ‖ id   u8 is_complete ‖ struct record_hold as three u64be ‖ for each record: u64be length ‖ note */

@@ -1,5 +1,6 @@
 /* record_store: encodes the rows of records, and reads a secret's versions from the newest down. */
 #include "node/documents/record_store.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
@@ -200,6 +201,14 @@ int record_store_put(struct store_txn *t, const struct document *record, struct 
 
 /* ---- earlier records */
 
+/* Another node's feed may bring an earlier record, which decides nothing about what the hold closes. Neither does a new
+ * owner, because the administrators alone can appoint one. */
+static bool ends_hold(const struct document *record, struct record_hold hold)
+{
+    const bool is_later = record->version > hold.number || record->issued_ms > hold.root_issued_ms;
+    return is_later && record->signed_by.role != TEAM_NEW_OWNER;
+}
+
 int record_store_remember(struct store_txn *t, const struct document *next, struct err *err)
 {
     const struct owner_record *o = &next->record;
@@ -219,12 +228,26 @@ int record_store_remember(struct store_txn *t, const struct document *next, stru
         h.is_complete = true;
     }
 
-    /* Another node's feed may bring an earlier record, which decides nothing about what the hold closes. Neither does
-     * a new owner, because the administrators alone can appoint one. */
-    const bool is_later = next->version > h.hold.number || next->issued_ms > h.hold.root_issued_ms;
-    if (is_later && next->signed_by.role != TEAM_NEW_OWNER)
+    if (ends_hold(next, h.hold))
         h.hold = (struct record_hold){.closed_below = 0};
     return record_history_write(t, o->owner, o->id, &h, err);
+}
+
+int record_store_restore_hold(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                              const uint8_t id[ENVELOPE_ID_LEN], struct record_hold hold, struct err *err)
+{
+    CLEANUP_POINTER(document_unref) struct document *newest = NULL;
+    const int rc = record_store_newest(t, owner, id, &newest);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    if (newest != NULL && ends_hold(newest, hold))
+        return 0;
+
+    struct record_history h;
+    TRY(record_history_read(t, owner, id, &h));
+    h.hold = (struct record_hold){max_u64(h.hold.closed_below, hold.closed_below), max_u64(h.hold.number, hold.number),
+                                  max_u64(h.hold.root_issued_ms, hold.root_issued_ms)};
+    return record_history_write(t, owner, id, &h, err);
 }
 
 /* Empties the slot if its record has a higher number. */

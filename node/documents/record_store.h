@@ -15,6 +15,7 @@
 
 #include "common/documents/shelf_records.h"
 #include "node/documents/envelope_store.h"
+#include "node/documents/record_history.h"
 
 struct stored_state {          /* all zero for a secret without a record */
     struct secret_state state; /* without the status's withdrawal */
@@ -27,6 +28,9 @@ struct stored_state {          /* all zero for a secret without a record */
 MUST_CHECK int record_store_put(struct store_txn *t, const struct document *record, struct err *err);
 /* Call this before record_store_put. It adds the record that `next` replaces to record_history.h, and ends a hold. */
 MUST_CHECK int record_store_remember(struct store_txn *t, const struct document *next, struct err *err);
+/* Brings a hold back from a backup, unless the stored record has ended it. It never opens a version. */
+MUST_CHECK int record_store_restore_hold(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                         const uint8_t id[ENVELOPE_ID_LEN], struct record_hold hold, struct err *err);
 /* Leaves the secret without its newest record. The caller then stores `earlier`, unless that is NULL. */
 MUST_CHECK int record_store_take_back(struct store_txn *t, const struct document *newest,
                                       const struct document *earlier, struct err *err);

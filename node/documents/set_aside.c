@@ -1,7 +1,9 @@
 /* set_aside: encodes the rows, and counts their size. */
 #include "node/documents/set_aside.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/documents/repair.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/record_store.h"
 #include "node/documents/removals.h"
@@ -116,12 +118,33 @@ int set_aside_add(struct store_txn *t, const struct document *d, struct err *err
     return feed_store_add(t, &row, err);
 }
 
-int set_aside_replace(struct store_txn *t, const struct document *envelope, struct err *err)
+static int replace(struct store_txn *t, const struct document *envelope, struct err *err)
 {
     struct bytes before;
     TRY(set_aside_note(t, envelope->hash, &before));
     TRY(count(t, envelope->envelope.owner, envelope->note.len, before.len, err));
     return store_put(t, STORE_FEED, HASH_KEY(NOTE_PREFIX, envelope->hash), envelope->note, false, err);
+}
+
+int set_aside_merge(struct store_txn *t, const struct document *roster, const struct document *envelope,
+                    struct err *err)
+{
+    struct bytes note;
+    const int rc = set_aside_note(t, envelope->hash, &note);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+
+    const bool is_stored = rc == 0;
+    CLEANUP_POINTER(document_unref) struct document *held = NULL, *joined = NULL;
+    if (is_stored)
+        TRY(document_parse_note(note, "store", &held, err));
+    else
+        TRY(repair_strip(envelope, &held, err));
+    TRY(repair_merge(held, envelope, roster, false, &joined, err));
+
+    if (!is_stored)
+        return set_aside_add(t, joined != NULL ? joined : held, err);
+    return joined != NULL ? replace(t, joined, err) : 0;
 }
 
 static int delete_row(struct store_txn *t, const struct set_aside_cursor *c, struct err *err)

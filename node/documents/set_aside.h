@@ -1,7 +1,7 @@
 /* set_aside: keeps the envelopes and records that no longer count, because their signer has left the team.
  *
- * They are not released, copied or backed up, and count against the owner's quota for removed versions. An envelope is
- * kept until its generation is stored again, which a holder's adoption does. Both kinds are deleted by a record that
+ * They are not released or copied to other nodes, and count against the owner's quota for removed versions. An envelope
+ * is kept until its generation is stored again, which a holder's adoption does. Both kinds are deleted by a record that
  * destroys their numbers. The functions run on any thread, in the caller's transaction.
  *
  *   table STORE_FEED
@@ -36,8 +36,10 @@ bool set_aside_is_new(struct store_txn *t, const struct document *envelope);
 
 /* It must not be in envelope_store.h or record_store.h. */
 MUST_CHECK int set_aside_add(struct store_txn *t, const struct document *d, struct err *err);
-/* Stores another note, with further repair records, for an envelope that is set aside. */
-MUST_CHECK int set_aside_replace(struct store_txn *t, const struct document *envelope, struct err *err);
+/* Adds the valid repair records of this copy to the envelope that is set aside, and first adds the envelope itself if
+ * the node lacks it. Errors: ERR_STORAGE, and those of repair_merge. */
+MUST_CHECK int set_aside_merge(struct store_txn *t, const struct document *roster, const struct document *envelope,
+                               struct err *err);
 /* Deletes what this envelope adopts, or what this record destroys. Call it before that is stored. */
 MUST_CHECK int set_aside_settle(struct store_txn *t, const struct document *d, struct err *err);
 

@@ -1,11 +1,13 @@
 /* export_data: reads the table in portions, and ends each transaction before it writes, because the reader of the
  * output may be slow. */
 #include "node/operator/export_data.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/prefix.h"
 #include "common/documents/data_export.h"
 #include "node/collateral/collateral_store.h"
+#include "node/documents/record_history.h"
 #include "node/documents/set_aside.h"
 #include "node/documents/stored_notes.h"
 #include "node/sync/sync_state.h"
@@ -86,20 +88,47 @@ static int export_portion(struct store *store, struct portion *p, struct err *er
     return write_portion(p, rc, err);
 }
 
+/* Every hold comes from a record that was set aside. */
+static int put_hold(struct store_txn *t, const struct feed_row *record, struct buf *out)
+{
+    struct record_history h;
+    TRY(record_history_read(t, record->owner, record->id, &h));
+    if (h.hold.closed_below == 0)
+        return 0;
+
+    struct data_export_hold hold = {
+        .closed_below = h.hold.closed_below, .number = h.hold.number, .root_issued_ms = h.hold.root_issued_ms};
+    memcpy(hold.owner, record->owner, sizeof(hold.owner));
+    memcpy(hold.id, record->id, sizeof(hold.id));
+
+    CLEANUP(buf_done) struct buf text = {.max = DATA_EXPORT_ROW_MAX};
+    data_export_hold_write(&hold, &text);
+    put_row(out, DATA_EXPORT_HOLD, buf_view(&text));
+    return buf_ok(&text) ? 0 : ERR_NOMEM;
+}
+
+/* A damaged note is left out, so that the backup gets another node's copy. */
+static int put_set_aside(struct store_txn *t, const struct feed_row *row, struct buf *out)
+{
+    struct bytes note;
+    uint8_t hash[HASH_LEN];
+    if (set_aside_note(t, row->hash, &note) == 0 && note_hash(note, hash, NULL) == 0 && hash_equal(hash, row->hash))
+        put_row(out, DATA_EXPORT_SET_ASIDE, note);
+    return row->type == DOCUMENT_RECORD ? put_hold(t, row, out) : 0;
+}
+
 static int export_set_aside(struct store *store, struct portion *p, struct err *err)
 {
     for (struct set_aside_cursor c = set_aside_begin(NULL, NULL);;) {
         struct store_txn *t = NULL;
-        struct bytes note;
         TRY(store_begin(store, false, &t, err));
-        const int rc = set_aside_next(t, &c);
-        if (rc == 0 && c.row.type == DOCUMENT_ENVELOPE && set_aside_note(t, c.row.hash, &note) == 0)
-            put_row(&p->out, DATA_EXPORT_SET_ASIDE, note);
+        const bool has_row = set_aside_next(t, &c) == 0;
+        const int rc = has_row ? put_set_aside(t, &c.row, &p->out) : 0;
         store_abort(t);
 
-        if (rc != 0) /* the store of an earlier release may lack the table */
+        if (!has_row) /* the store of an earlier release may lack the table */
             return store_damage(store, err);
-        TRY(write_portion(p, 0, err));
+        TRY(write_portion(p, rc, err));
     }
 }
 

@@ -18,6 +18,7 @@
 #include "node/operator/exposures.h"
 #include "node/operator/health.h"
 #include "node/operator/history_query.h"
+#include "node/operator/import_aside.h"
 #include "node/operator/margins.h"
 #include "node/operator/publish.h"
 #include "node/operator/records_query.h"
@@ -148,6 +149,8 @@ static int on_get_documents(const struct call *c)
 
 static int on_publish(const struct call *c)
 {
+    if (import_aside_is_requested(c->who, &c->m->publish))
+        return import_aside_start(c->node, &c->m->publish, c->reply, c->arg);
     return publish_start(c->context->host, &c->m->publish, c->who, c->reply, c->arg);
 }
 

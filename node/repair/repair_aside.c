@@ -104,16 +104,11 @@ static int prepare(struct keeping *k, const struct node *n, const struct msg_rep
 
 static int store_envelope(struct keeping *k, struct store_txn *t)
 {
-    CLEANUP_POINTER(document_unref) struct document *joined = NULL, *bare = NULL;
-    const int rc = join_stored(t, k->roster, k->carried, &joined, &k->err);
-    if (rc != ERR_NOT_FOUND)
-        return rc != 0 ? rc : set_aside_replace(t, joined, &k->err);
-    if (!k->is_successor || !set_aside_is_new(t, k->carried))
+    struct bytes note;
+    const bool lacks_it = set_aside_note(t, k->carried->hash, &note) == ERR_NOT_FOUND;
+    if (lacks_it && (!k->is_successor || !set_aside_is_new(t, k->carried)))
         return not_stored(&k->err);
-
-    TRY(repair_strip(k->carried, &bare, &k->err));
-    TRY(repair_merge(bare, k->carried, k->roster, false, &joined, &k->err));
-    return set_aside_add(t, joined != NULL ? joined : bare, &k->err);
+    return set_aside_merge(t, k->roster, k->carried, &k->err);
 }
 
 static void run(struct worker_job *job)

@@ -97,13 +97,18 @@ class Members(unittest.TestCase):
         self.assertEqual(agreed, "this node has not set that envelope aside")
         self.assertEqual(kept, "this node has not set that envelope aside")
 
+    def step_3b_he_publishes_them_as_set_aside(self):
+        with self.w.line("n1", "frank") as line:
+            self.assertEqual(line.publish("enfilade: set-aside/v1\n", self.backdated[0])[1], "revoked")
+
     def step_4_he_has_them_imported(self):
         backup = backups.storage(self.w, "backup")
         self.w.node("n4", "backup", "--data-only", backup)
         for note, directory in zip(self.backdated, ("envelopes", "records", "records")):
             (backup / "n4" / directory).mkdir(exist_ok=True)
             (backup / "n4" / directory / f"{hashlib.sha256(note.encode()).hexdigest()}.note").write_text(note)
-        self.assertIn("skipped files: 3", self.w.node("n4", "import", backup).out)
+        self.assertIn("skipped files: 2", self.w.node("n4", "import", backup).out)
+        self.assertEqual([len(self.w.listed(node, set_aside=1)) for node in ("n4", "n1")], [1, 0], "only his own node has set the envelope aside")
         self.assert_unharmed()
 
     def step_5_his_signature_on_a_policy_opens_nothing(self):

@@ -220,7 +220,8 @@ GROUPS = {
     "aside": ("attacks/attack_teams.py", [
         Row("Members.step_3_"),
         Row("Members.step_3a", "ASIDE_AGREE", "assertEqual(agreed", "!= 'this node has not set"),
-        Row("Members.step_3a", "ASIDE_KEEP", "assertEqual(kept", "^'' != ")]),
+        Row("Members.step_3a", "ASIDE_KEEP", "assertEqual(kept", "^'' != "),
+        Row("Members.step_3b", "ASIDE_LOCAL", "set-aside/v1", "'ok' != 'revoked'")]),
     "views": ("integration/remote/lying_test.py", [
         Row("Lying.test_the_numbers_are_not_used_up", "RESERVE_GAP", '"status", code=4', EXIT_0)]),
     "vouched": ("integration/devices/vouched_test.py", [

@@ -45,7 +45,8 @@ endfunction()
 
 enf_fuzz(requests enf_test_visit)
 foreach(file documents/layout_index documents/secret_listing documents/set_aside documents/set_aside_report documents/team_admission operator/access
-             operator/deltas operator/publish operator/publish_check operator/requests payloads/payload_files payloads/payloads) # so that they are instrumented
+             operator/deltas operator/import_aside operator/publish
+             operator/publish_check operator/requests payloads/payload_files payloads/payloads) # so that they are instrumented
   target_sources(requests_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/${file}.c)
 endforeach()
 enf_fuzz(repair enf_test_repair)

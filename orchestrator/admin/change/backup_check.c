@@ -6,6 +6,7 @@
 #include "common/base/macros.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/revoked.h"
+#include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/restore_merge.h"
@@ -32,7 +33,8 @@ struct checking {
     const struct backup_token_keys *keys;
     struct document *root;
     struct restore_merged merged;
-    struct buf versions; /* struct version: the current ones, and those whose files are lost */
+    struct buf versions;   /* struct version: the current ones, and those whose files are lost */
+    struct path set_aside; /* a directory whose `envelopes` has the links to those that are set aside */
     size_t other_lost_count;
 };
 
@@ -106,6 +108,31 @@ static bool is_closed_on_purpose(const struct document *status, const struct env
 {
     return revoked_is_withdrawn(status, e->owner, e->id, e->generation) ||
            revoked_is_removed_policy(status, bytes_str(e->policy_name));
+}
+
+/* A backup keeps the file from before the removal for a week, so the directory does not show what is set aside. */
+static int move_if_set_aside(void *checking, const char *path, const char *name, struct err *err)
+{
+    const struct checking *c = checking;
+    CLEANUP(buf_done) struct buf note = {};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (file_read(path, NOTE_MAX, &note, NULL) != 0 || document_parse_note(buf_view(&note), path, &d, NULL) != 0)
+        return 0;
+    if (!document_type_info(d->type)->is_of_secret || shelf_team_check(c->merged.state.shelf, d, NULL) != ERR_REVOKED)
+        return 0;
+
+    const struct path directory = path_in(c->set_aside.text, BACKUP_ENVELOPES);
+    return rename(path, path_in(directory.text, name).text) == 0 ? 0 : file_fault(path, errno, "renamed", err);
+}
+
+static int move_set_aside(struct checking *c, const char *scratch, struct err *err)
+{
+    c->set_aside = path_in(scratch, BACKUP_ASIDE);
+    TRY(backup_directory_make(c->set_aside.text, err));
+    TRY(backup_directory_make(path_in(c->set_aside.text, BACKUP_ENVELOPES).text, err));
+    if (shelf_root(c->merged.state.shelf)->root.team_line_count == 0)
+        return 0;
+    return backup_directory_each_file(path_in(scratch, BACKUP_ENVELOPES).text, move_if_set_aside, c, err);
 }
 
 static int add_expected(void *arg, const struct indexed_envelope *found, struct err *)
@@ -217,6 +244,9 @@ static int check_other_versions(struct checking *c, struct loader files, struct 
     files.shelf = c->merged.state.shelf;
     TRY(versions_each(&(struct versions_query){.files = &files, .arg = c}, notice_if_lost, err));
 
+    WORDS_COPY(files.directory, c->set_aside.text);
+    TRY(versions_each(&(struct versions_query){.files = &files, .arg = c}, notice_if_lost, err));
+
     if (c->other_lost_count > NOTICED_MAX)
         buf_printf(&c->result->damage.notices, "%zu more versions that are not current would not open either\n",
                    c->other_lost_count - NOTICED_MAX);
@@ -230,12 +260,15 @@ static int check(struct checking *c, const char *directory, const char *scratch,
     TRY(backup_directory_make(links.text, err));
     TRY(backup_damage_find(directory, links.text, damage, err));
     add_lost_files(c);
+    buf_put(&damage->faults, buf_view(&damage->left_out));
 
     struct err why = {0};
     const bool has_documents = merge_documents(c, directory, scratch, &why) == 0;
     if (why.code == ERR_IO) /* such as a full $TMPDIR, which says nothing about the backup */
         return err_set(err, ERR_IO, "the backup could not be checked: %s", why.text);
-    if (!has_documents)
+    if (has_documents)
+        TRY(move_set_aside(c, scratch, err));
+    else
         buf_printf(&damage->faults, "the documents cannot be restored from these backups alone: %s\n", why.text);
 
     /* The first pass verifies nothing, so it also finds the secrets whose policy is lost. The merged roots
@@ -305,6 +338,7 @@ static int print_damage(const char *directory, const struct backup_damage *damag
 {
     if (damage->faults.len == 0) {
         print_lines("notice: ", &damage->notices);
+        print_lines("warning: ", &damage->left_out);
         return 0;
     }
 
@@ -359,7 +393,7 @@ int backup_check_require(const char *directory, enum backup_use use, bool is_all
 
     /* Record what the planner has accepted. Each host compares its own copy of the backups with that. */
     const struct path accepted = path_in(directory, ACCEPTED_FILE);
-    buf_put(&report, buf_view(&damage.set_aside));
+    buf_put(&report, buf_view(&damage.left_out));
     if (report.len > 0)
         return backup_directory_write(accepted.text, buf_view(&report), err);
     (void)remove(accepted.text);

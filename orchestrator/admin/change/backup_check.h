@@ -1,7 +1,7 @@
 /* backup_check: says which secrets would come back from a directory of backups.
  *
  * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their own keys back.
- * An older, withdrawn or removed version that would not open gets a line in damage.notices. */
+ * An older, withdrawn, removed or set-aside version that would not open gets a line in damage.notices. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 

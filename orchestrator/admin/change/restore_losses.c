@@ -11,6 +11,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_state.h"
+#include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -25,6 +26,7 @@ struct row { /* one file */
     struct secret_version version; /* zero for a record */
     struct secret_state state;     /* zero for an envelope */
     bool destroys;                 /* the record; its closed versions are meant to be lost */
+    bool is_set_aside;
     const char *name;
     const char *loss; /* why this copy would not open, or NULL */
 };
@@ -67,6 +69,10 @@ static void add_row(struct listing *l, struct document *d)
     const char *name = is_record ? d->record.secret_name : d->envelope.secret_name;
 
     struct row row = {.name = alloc_text(&l->memory, name[0] != '\0' ? name : d->name)};
+    row.is_set_aside = shelf_team_check(l->policies, d, NULL) == ERR_REVOKED;
+    if (is_record && row.is_set_aside)
+        return;
+
     memcpy(row.secret, owner, ED25519_PUBLIC_LEN);
     memcpy(row.secret + ED25519_PUBLIC_LEN, id, ENVELOPE_ID_LEN);
     if (is_record) {
@@ -93,14 +99,16 @@ static int add_file(void *listing, const char *path, const char *, struct err *)
 
 static int add_backup(void *listing, const char *backup, const char *, struct err *err)
 {
-    TRY(backup_directory_each_file(path_in(backup, BACKUP_RECORDS).text, add_file, listing, err));
-    return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, add_file, listing, err);
+    static const char *const directories[] = {BACKUP_RECORDS, BACKUP_ENVELOPES, BACKUP_ASIDE};
+    for (size_t i = 0; i < COUNT_OF(directories); i++)
+        TRY(backup_directory_each_file(path_in(backup, directories[i]).text, add_file, listing, err));
+    return 0;
 }
 
 /* ---- describing */
 
 /* A secret's newest record comes first, and then its versions from the newest down. The first copy of a version is one
- * that opens, if there is any. */
+ * that opens, if there is any, and else one that is not set aside. */
 static int compare_rows(const void *x, const void *y)
 {
     const struct row *a = x, *b = y;
@@ -111,7 +119,9 @@ static int compare_rows(const void *x, const void *y)
         return a->state.number > b->state.number ? -1 : 1;
     if (a->version.generation != b->version.generation)
         return a->version.generation > b->version.generation ? -1 : 1;
-    return (a->loss != NULL) - (b->loss != NULL);
+    if ((a->loss == NULL) != (b->loss == NULL))
+        return a->loss == NULL ? -1 : 1;
+    return a->is_set_aside - b->is_set_aside;
 }
 
 static bool is_version(const struct row *rows, size_t i)
@@ -127,7 +137,7 @@ static void describe_secret(const struct row *rows, size_t count, struct change_
     struct secret_version current = {0};
     uint64_t newest_intact = 0;
     for (size_t i = count; i-- > 0;) {
-        if (!is_version(rows, i) || secret_state_is_closed(state, rows[i].version))
+        if (!is_version(rows, i) || rows[i].is_set_aside || secret_state_is_closed(state, rows[i].version))
             continue;
         if (secret_state_prefers(state, rows[i].version, current))
             current = rows[i].version;
@@ -143,6 +153,8 @@ static void describe_secret(const struct row *rows, size_t count, struct change_
 
         const bool is_current = r->version.generation == current.generation;
         const char *other = is_closed ? "removed or withdrawn" : "other";
+        if (r->is_set_aside)
+            other = "set-aside";
         change_words_add(w, WORDS_SECRETS, "Secret %s loses its %s version %" PRIu64 ": %s.", r->name,
                          is_current ? "current" : other, r->version.generation, r->loss);
         if (is_current && newest_intact != 0)

@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SET_ASIDE_MAX ((size_t)1 << 24) /* bytes */
+#define LEFT_OUT_MAX ((size_t)1 << 24) /* bytes */
 /* Backups of release 0.4 have no list of files, and their statuses have written a lower level than this. */
 #define WRITTEN_WITH_LISTS 5u
 
@@ -29,6 +29,8 @@ static const struct subdirectory {
     {PARTS_DIR "/", "part", false, false},
     {BACKUP_RECORDS "/", "record", true, true},
     {BACKUP_ENVELOPES "/", "envelope", true, true},
+    {BACKUP_ASIDE "/", "document", true, true},
+    {BACKUP_HOLDS "/", BACKUP_TYPE_HOLD, false, false},
     {BACKUP_PAYLOADS "/", BACKUP_TYPE_PAYLOAD, false, false},
     {BACKUP_COLLATERAL "/", BACKUP_TYPE_COLLATERAL, false, false},
 };
@@ -40,6 +42,8 @@ struct search {
     bool has_unfinished; /* a backup is from a node that had not caught up */
     uint64_t failed_ms;  /* the latest time at which the last run of a backup failed, or 0 */
     uint64_t working_ms; /* the date of the newest backup whose last run did not fail, or 0 */
+    struct buf left_out; /* the lines of all files BACKUP_LEFT_OUT */
+    struct buf listed;   /* the hash of such a line for each envelope in any list */
     /* These describe the backup that is being read. */
     const struct subdirectory *subdirectory;
     bool is_backup;         /* as opposed to a holder's cache, whose files are named differently */
@@ -164,13 +168,25 @@ static bool is_of_survivor(const char *name)
     return suffix != NULL && str_equal(suffix, BACKUP_SURVIVOR_SUFFIX);
 }
 
+static void add_listed(struct search *s, const struct backup_entry *e)
+{
+    char line[sizeof(e->name) + 40];
+    uint8_t hash[HASH_LEN];
+    (void)snprintf(line, sizeof(line), "version %" PRIu64 " of %s", e->version, e->name);
+    sha256(bytes_str(line), hash);
+    buf_put(&s->listed, BYTES_OF(hash));
+}
+
 static void compare_with_list(struct search *s, struct backup_list list, const char *name, bool has_failed)
 {
     struct backup_damage *d = s->result;
     const size_t len_before = d->lost.len;
-    for (struct backup_entry e = {.version = 0}; backup_list_next(&list, &e);)
+    for (struct backup_entry e = {.version = 0}; backup_list_next(&list, &e);) {
         if (!has_file(&s->intact, &e))
             buf_put(&d->lost, BYTES_OF_VALUE(e));
+        if (str_equal(e.type, "envelope"))
+            add_listed(s, &e);
+    }
     if (d->lost.len > len_before)
         buf_printf(&d->notices, "%s lacks an intact copy of %zu of its files\n", name,
                    (d->lost.len - len_before) / sizeof(struct backup_entry));
@@ -206,20 +222,11 @@ static void check_without_list(struct search *s, const char *backup, const char 
     }
 }
 
-static void add_set_aside(struct backup_damage *d, const char *backup)
+static void read_left_out(struct search *s, const char *backup)
 {
-    CLEANUP(buf_done) struct buf text;
-    (void)!file_read(path_in(backup, BACKUP_SET_ASIDE).text, SET_ASIDE_MAX, &text, NULL);
-
-    struct cursor rest = {buf_view(&text)};
-    for (struct bytes version; cursor_line(&rest, &version) == 0;) {
-        char line[ERR_TEXT_MAX];
-        (void)snprintf(line, sizeof(line),
-                       "%.*s is set aside, and is lost in a restore unless a holder has adopted it\n",
-                       PRINTF_BYTES(version));
-        if (!bytes_contain(buf_view(&d->set_aside), line))
-            buf_str(&d->set_aside, line);
-    }
+    CLEANUP(buf_done) struct buf text = {};
+    (void)!file_read(path_in(backup, BACKUP_LEFT_OUT).text, LEFT_OUT_MAX, &text, NULL);
+    buf_put(&s->left_out, buf_view(&text));
 }
 
 static int check_backup(void *arg, const char *backup, const char *name, struct err *err)
@@ -234,7 +241,7 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
     s->failed_ms = max_u64(s->failed_ms, failed_ms);
     if (failed_ms > 0)
         buf_printf(&s->result->notices, "the last run that wrote %s failed, so it may lack newer values\n", shown);
-    add_set_aside(s->result, backup);
+    read_left_out(s, backup);
 
     CLEANUP(buf_done) struct buf text;
     struct backup_list list;
@@ -288,17 +295,36 @@ static void keep_files_without_copy(struct backup_damage *d)
     d->lost.len = count * sizeof(*entries);
 }
 
+/* Another backup may have the version, from before it was set aside, from a later release, or adopted. */
+static void add_left_out(struct search *s)
+{
+    sort(&s->listed, HASH_LEN, hash_compare);
+    struct cursor rest = {buf_view(&s->left_out)};
+    for (struct bytes version; cursor_line(&rest, &version) == 0;) {
+        uint8_t hash[HASH_LEN];
+        char line[ERR_TEXT_MAX];
+        sha256(version, hash);
+        (void)snprintf(line, sizeof(line),
+                       "%.*s is set aside, and may be lost in a restore, because an earlier release has left it out of "
+                       "the backup. If the nodes still work, upgrade the backup's host and make a new backup\n",
+                       PRINTF_BYTES(version));
+        if (!has_hash(&s->listed, hash) && !bytes_contain(buf_view(&s->result->left_out), line))
+            buf_str(&s->result->left_out, line);
+    }
+}
+
 int backup_damage_find(const char *directory, const char *links, struct backup_damage *ret, struct err *err)
 {
     *ret = (struct backup_damage){.saved_ms = 0};
     struct search s = {.result = ret, .links = links};
-    struct buf *const buffers[] = {&ret->lost,   &ret->faults, &ret->notices, &ret->set_aside,
-                                   &ret->intact, &s.intact,    &s.damaged};
+    struct buf *const buffers[] = {&ret->lost, &ret->faults, &ret->notices, &ret->left_out, &s.left_out,
+                                   &s.listed,  &ret->intact, &s.intact,     &s.damaged};
     for (size_t i = 0; i < COUNT_OF(buffers); i++)
         buf_init(buffers[i], 2 * BACKUP_LIST_MAX);
 
     int rc = backup_directory_each_backup(directory, check_backup, &s, err);
     keep_files_without_copy(ret);
+    add_left_out(&s);
 
     if (ret->saved_ms == 0 && s.has_unfinished) {
         buf_str(&ret->faults,
@@ -308,13 +334,14 @@ int backup_damage_find(const char *directory, const char *links, struct backup_d
         buf_str(&ret->faults,
                 "the last backup failed, and no other is recent, so any secret may have an older value\n");
     }
-    buf_put(&ret->notices, buf_view(&ret->set_aside));
     if (ret->saved_ms == 0 && ret->faults.len == 0)
         buf_str(&ret->notices, "no backup there has a list of its files, so missing ones cannot be noticed\n");
 
     for (size_t i = 0; rc == 0 && i < COUNT_OF(buffers); i++)
         if (!buf_ok(buffers[i]))
             rc = err_set(err, ERR_NOMEM, "%s has too many files: move old backups away", directory);
+    buf_done(&s.left_out);
+    buf_done(&s.listed);
     buf_done(&s.intact);
     buf_done(&s.damaged);
     return rc;
@@ -330,6 +357,6 @@ void backup_damage_done(struct backup_damage *d)
     buf_done(&d->lost);
     buf_done(&d->faults);
     buf_done(&d->notices);
-    buf_done(&d->set_aside);
+    buf_done(&d->left_out);
     buf_done(&d->intact);
 }

@@ -4,6 +4,8 @@
  *   parts/HASH.part       the parts of large inventories and statuses
  *   records/HASH.note     the owners' records
  *   envelopes/HASH.note   envelopes, with their repair records
+ *   aside/HASH.note       the envelopes and records that are set aside, because their signer has left the team
+ *   holds/HASH            one hold each (data_export.h); they are never deleted, because no other node serves them
  *   payloads/OWNER-HASH-LENGTH
  *   collateral/HASH       one packed Pieces message each
  *   deleted/              for each file that the node no longer has, the date and the uptime when that was noticed
@@ -11,7 +13,7 @@
  *   contents              the files that the backup must have (backup_list.h); those of release 0.4 lack it
  *   listed-at             the time in `contents`, so that a lost or outdated list is noticed
  *   failed-at             the time of the last run, if that could not show that the backup has the current values
- *   set-aside             a line for each version that the node has set aside, and that a restore loses
+ *   set-aside             up to release 0.11, in place of aside/: a line for each version that the backup lacks
  *   as-of                 a time up to which the backup is complete; written last
  *
  * A holder's cache has the same layout with fewer files, so it serves as a backup too. The directory may be on storage
@@ -24,6 +26,8 @@
 
 #define BACKUP_RECORDS "records"
 #define BACKUP_ENVELOPES "envelopes"
+#define BACKUP_ASIDE "aside"
+#define BACKUP_HOLDS "holds"
 #define BACKUP_PAYLOADS "payloads"
 #define BACKUP_COLLATERAL "collateral"
 #define BACKUP_DELETED "deleted"
@@ -31,7 +35,7 @@
 #define BACKUP_LIST "contents"
 #define BACKUP_LISTED "listed-at"
 #define BACKUP_FAILED "failed-at"
-#define BACKUP_SET_ASIDE "set-aside"
+#define BACKUP_LEFT_OUT "set-aside"
 #define BACKUP_AS_OF "as-of"
 #define BACKUP_SURVIVOR_SUFFIX ".survivor" /* of the copy that `network restore` makes of a surviving node's store */
 

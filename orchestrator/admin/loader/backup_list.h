@@ -16,10 +16,11 @@
 #define BACKUP_LIST_MAX ((size_t)1 << 30)
 #define BACKUP_TYPE_PAYLOAD "large-value"
 #define BACKUP_TYPE_COLLATERAL "collateral"
+#define BACKUP_TYPE_HOLD "hold"
 
 struct backup_entry {
     char path[176];                   /* inside the backup */
-    char type[16];                    /* a document's type, "part", or one of the two above */
+    char type[16];                    /* a document's type, "part", or one of the three above */
     uint64_t version;                 /* or 0 */
     char id[2 * ENVELOPE_ID_LEN + 1]; /* of its secret, or "" */
     char name[SECRET_NAME_MAX + 1];   /* of its secret; the id if that has no name */

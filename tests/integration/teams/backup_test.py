@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-# backup_test: the check of a backup follows the removals of every holder, and a restore names the set-aside versions that it loses.
+# backup_test: the check of a backup follows the removals of every holder, and a version that is set aside comes back from a backup.
+import hashlib
 import json
 import re
 import shutil
@@ -9,8 +10,11 @@ import unittest
 import backups
 import wording
 import world
+from replicas import text_hash
 from team_nodes import NODES, TeamNodes
 from world import until
+
+LARGE = "late" * 100_000
 
 
 class Backup(unittest.TestCase):
@@ -19,31 +23,43 @@ class Backup(unittest.TestCase):
         self.addCleanup(w.close)
         shared = backups.storage(w, "shared")
 
-        def check():
-            until(lambda: w.node("c1", "backup", "--data-only", shared, code=None).code == 0, 20, "c1 has saved the data")
-            return json.loads(w.on("auditor", "node", "backup", "--check", shared, "--json").out)
-
         for name in ("shop/gone", "shop/late"):
             w.put("heidi", name, "early")
         w.on("heidi", "secret", "rm", "shop/gone", "--yes")
         with self.subTest("a further holder's removal"):
-            self.assertEqual(check()["secrets"], 1)
+            self.assertEqual(self.save_and_check(w, shared)["secrets"], 1)
 
         w.plan_removal("frank")
-        w.put("frank", "shop/late", "late", "--allow-outage")
+        w.put("frank", "shop/late", LARGE, "--allow-outage")
+        late = w.envelope("shop/late")
+        earlier = backups.storage(w, "earlier")
+        self.save_and_check(w, earlier)
         w.sign("alice", "bob", is_forced=True)
         w.settle()
-        until(lambda: w.listed("c1", set_aside=1), 20, "c1 has set the version aside")
-        lost = "version 2 of shop/late is set aside"
-        self.assertIn(lost, "".join(check()["notices"]))
+        until(lambda: all(w.listed(node, set_aside=1) for node in NODES), 20, "the nodes have set the version aside")
+        with self.subTest("the backup still has the file from before the removal"):
+            self.assertEqual(self.save_and_check(w, earlier)["secrets"], 1)
+        with self.subTest("a node with a new store saves the version, and imports it"):
+            self.check_new_store(w, shared, late)
+        with self.subTest("a backup that lacks the version or its value"):
+            self.check_missing_files(w, shared, late)
 
+        lost = "version 1 of shop/old is set aside"
+        (shared / "c1/set-aside").write_text("version 1 of shop/old\nversion 2 of shop/late\n")  # as release 0.11 wrote it
+        with self.subTest("a backup of an earlier release has only the names"):
+            [fault] = self.check(w, shared, code=5)["faults"]
+            self.assertIn(lost, fault)
+
+        identity = w.dir / "backup.key"
+        identity.touch(0o600)
+        identity.write_bytes(backups.identity())
         for node in NODES:
-            w.node(node, "backup", "--plaintext", w.dir / f"keys-{node}")
+            backups.save_keys(w, node)
         for node in NODES:
             w.kill(node)
             shutil.rmtree(w.etc(node))
         for node in NODES:
-            w.begin(node, "network", "restore", shared, "--keys", w.dir / f"keys-{node}")
+            w.begin(node, "network", "restore", shared, "--keys", "keys.age", "--identity", identity)
         with self.subTest("a host says why it waits, also with --json"):
             log = w.home("n1") / "waiting.log"
             until(lambda: re.search(r'"warnings":.*waiting for `enfilade plan --restore`', log.read_text()), 10, "n1 says so")
@@ -52,6 +68,31 @@ class Backup(unittest.TestCase):
         self.assertNotIn("enfilade signer", planned.err)
         self.assertIn(lost, " ".join(w.on("alice", "change", "sign", shared / "restore.change").out.split()))
         self.restore_without_c1_and_n3(w, shared)
+
+    def check(self, w, directory, code=0):
+        return json.loads(w.on("auditor", "node", "backup", "--check", directory, "--json", code=code).out)
+
+    def save_and_check(self, w, directory):
+        until(lambda: w.node("c1", "backup", "--data-only", directory, code=None).code == 0, 20, "c1 has saved the data")
+        return self.check(w, directory)
+
+    def check_new_store(self, w, shared, late):
+        w.kill("c1")
+        shutil.rmtree(w.state("c1"))
+        w.node("c1", "start")
+        self.save_and_check(w, shared)
+        self.assertEqual(w.listed("c1", set_aside=1), set())
+
+        returned = [json.loads(w.node("c1", "import", shared, "--json").out)["versions_returned"] for _ in range(2)]
+        self.assertEqual((returned, w.listed("c1", set_aside=1)), ([1, 0], {text_hash(late)}))
+        self.assertEqual(w.get("shop/late"), "early")
+
+    def check_missing_files(self, w, shared, late):
+        [envelope], [payload] = shared.glob(f"c1/*/{hashlib.sha256(late.encode()).hexdigest()}.note"), shared.glob("c1/payloads/*")
+        for path in (envelope, payload):
+            path.unlink()
+            self.assertEqual(self.check(w, shared, code=5)["state"], "incomplete")
+            self.save_and_check(w, shared)
 
     def restore_without_c1_and_n3(self, w, shared):
         for node in ("c1", "n3"):

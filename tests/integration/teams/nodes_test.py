@@ -76,6 +76,16 @@ class Removal(unittest.TestCase):
             closed = [one for one in w.ask(node, "SecretsGet", {"all_versions": 1}, "Secrets")["versions"] if one["delete_ms"]]
             self.assertEqual([one["generation"] for one in closed], [1, 1], "shop/gone, and the first version of shop/spared")
 
+    def step_3a_a_planted_backup_cannot_choose_what_is_adopted(self):
+        w = self.w
+        [genuine] = [one for one in w.ask("n1", "SecretsGet", {"set_aside": 1}, "Secrets")["versions"] if one["generation"] == HUGE]
+        planted = backups.storage(w, "planted/aside")
+        (planted / "other.note").write_text(w.copy_of(w.fetch("n1", "envelope", hash=genuine["hash"])[0], "frank", operation="other"))
+        for node in NODES:
+            w.node(node, "import", planted.parent)
+        self.assertEqual(w.on("heidi", "secret", "restore", "shop/huge", "--adopt", HUGE, "--json", code=None).error, "equivocation")
+        self.assert_settled()
+
     def step_4_a_large_value_can_be_adopted_after_a_restart(self):
         w = self.w
         for node in NODES:

@@ -10,6 +10,7 @@ target_sources(enfilade-admin PRIVATE
   backup_unpack.c
   certify_command.c
   consent.c
+  data_aside.c
   data_compare.c
   data_import.c
   data_save.c

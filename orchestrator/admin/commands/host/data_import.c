@@ -32,15 +32,20 @@
 /* Repeated restores and wrong clocks put a floor ahead of the time. */
 #define FLOOR_AHEAD_MS (30 * DAY_MS)
 
-struct importing {
-    const struct host *host;
-    const char *from, *subdirectory;
+struct import_pass {
+    const char *subdirectory;
     backup_directory_visit import_file;
     bool wants_destructions; /* only the records that destroy something */
-    bool is_restore;         /* the node's store is new, and the signed restore was planned from these backups */
-    struct message *view;    /* the node's current documents */
-    uint64_t foreign_floor;  /* the lowest floor in the present backup that is not this network's, or UINT64_MAX */
-    struct buf own_floors;   /* a uint64_t for each of this network's restores whose root is in any backup */
+};
+
+struct importing {
+    const struct host *host;
+    const char *from;
+    const struct import_pass *pass;
+    bool is_restore;        /* the node's store is new, and the signed restore was planned from these backups */
+    struct message *view;   /* the node's current documents */
+    uint64_t foreign_floor; /* the lowest floor in the present backup that is not this network's, or UINT64_MAX */
+    struct buf own_floors;  /* a uint64_t for each of this network's restores whose root is in any backup */
     struct remote_candidates sent_policies;
     struct data_imported *result;
     struct buf notes[BATCH_COUNT];
@@ -244,10 +249,13 @@ static void report_returned(const struct importing *m, const struct document *d,
                               d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
 }
 
-static int import_payload(const struct importing *m, size_t i, bool is_new, struct err *err)
+/* The node has the envelope now. `returned_as` is NULL if it had it before. */
+static int import_payload(const struct importing *m, const char *path, struct bytes note, const char *returned_as,
+                          struct err *err)
 {
+    m->result->envelope_count++;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    TRY(document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, err));
+    TRY(document_parse_note(note, path, &d, err));
 
     struct payload_search s = {
         .host = m->host, .envelope = &d->envelope, .fd = -1, .is_stored = !payload_is_on_nodes(&d->envelope)};
@@ -258,8 +266,8 @@ static int import_payload(const struct importing *m, size_t i, bool is_new, stru
         m->result->skipped_count++;
         (void)fprintf(stderr, "enfilade: no backup has an intact copy of the large value of %s, version %" PRIu64 "\n",
                       d->envelope.secret_name, d->version);
-    } else if (is_new || s.was_written) {
-        report_returned(m, d, is_new ? "" : "the large value of ");
+    } else if (returned_as != NULL || s.was_written) {
+        report_returned(m, d, returned_as != NULL ? returned_as : "the large value of ");
     }
     return 0;
 }
@@ -277,17 +285,56 @@ static void skip_stale_envelope(const struct importing *m, size_t i)
     document_unref(d);
 }
 
-static int take_outcome(const struct importing *m, size_t i, const struct msg_posted *outcome, struct err *err)
+static int check_room(const struct importing *m, const char *path, const struct msg_posted *outcome, struct err *err)
 {
     const int code = remote_code(outcome->code);
     const bool cannot_store =
         code == ERR_STORAGE || code == ERR_FULL || code == ERR_QUOTA || code == ERR_BUSY || code == ERR_NOMEM;
     if (cannot_store)
         return err_set(err, ERR_UNAVAILABLE, "%s cannot store %s: %.*s. Fix that, and run this command again",
-                       m->host->name, m->paths[i].text, PRINTF_BYTES(outcome->text));
+                       m->host->name, path, PRINTF_BYTES(outcome->text));
+    return 0;
+}
 
+static int publish(const struct importing *m, struct msg_note *notes, size_t count, struct message **ret,
+                   struct err *err)
+{
+    const struct message question = {.type = MESSAGE_PUBLISH, .publish.notes = {notes, count}};
+    TRY(ask(m, &question, MESSAGE_PUBLISHED, ret, err));
+    return (*ret)->published.outcomes.count == count ? 0 : err_set(err, ERR_FORMAT, "the node's answer is short");
+}
+
+/* `text` is an envelope, a record or a hold. The node never makes such a version current. */
+static int publish_set_aside(const struct importing *m, const char *path, struct bytes text, struct err *err)
+{
+    struct msg_note notes[] = {{bytes_str(DATA_EXPORT_ASIDE_MARK)}, {text}};
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
+    TRY(publish(m, notes, COUNT_OF(notes), &answer, err));
+
+    const struct msg_posted *mark = &answer->published.outcomes.at[0], *outcome = mark + 1;
+    TRY(check_room(m, path, outcome, err));
+    if (mark->code != 0) {
+        m->result->refused_aside_count++;
+        return 0;
+    }
+
+    if (outcome->code != 0)
+        skip(m, path, outcome->text);
+    if (outcome->code != 0 || !loader_has_type(text, DOCUMENT_ENVELOPE))
+        return 0;
+    return import_payload(m, path, text, bytes_is(outcome->text, "new") ? "set-aside " : NULL, err);
+}
+
+static int take_outcome(const struct importing *m, size_t i, const struct msg_posted *outcome, struct err *err)
+{
+    TRY(check_room(m, m->paths[i].text, outcome, err));
+
+    const int code = remote_code(outcome->code);
     const struct bytes note = buf_view(&m->notes[i]);
     const bool is_envelope = loader_has_type(note, DOCUMENT_ENVELOPE);
+    if (code == ERR_REVOKED && is_envelope) /* the backup is older than its signer's removal */
+        return publish_set_aside(m, m->paths[i].text, note, err);
+
     /* Backups also have documents whose signers were replaced long ago. An envelope that needs one is reported. */
     const bool is_superseded = code == ERR_THRESHOLD && !is_envelope && !loader_has_type(note, DOCUMENT_RECORD);
     const bool is_outdated = (code == ERR_STALE || code == ERR_EXPIRED) && !is_envelope;
@@ -299,8 +346,7 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
 
     if (code != 0 || !is_envelope)
         return 0;
-    m->result->envelope_count++;
-    return import_payload(m, i, bytes_is(outcome->text, "new"), err);
+    return import_payload(m, m->paths[i].text, note, bytes_is(outcome->text, "new") ? "" : NULL, err);
 }
 
 static void empty_batch(struct importing *m)
@@ -318,11 +364,8 @@ static int publish_batch(struct importing *m, struct err *err)
     struct msg_note notes[BATCH_COUNT];
     for (size_t i = 0; i < m->count; i++)
         notes[i].text = buf_view(&m->notes[i]);
-    const struct message question = {.type = MESSAGE_PUBLISH, .publish.notes = {notes, m->count}};
     struct message *answer = NULL;
-    TRY(ask(m, &question, MESSAGE_PUBLISHED, &answer, err));
-
-    int rc = answer->published.outcomes.count == m->count ? 0 : err_set(err, ERR_FORMAT, "the node's answer is short");
+    int rc = publish(m, notes, m->count, &answer, err);
     for (size_t i = 0; rc == 0 && i < m->count; i++)
         rc = take_outcome(m, i, &answer->published.outcomes.at[i], err);
     message_free(answer);
@@ -341,7 +384,7 @@ static int publish_batch(struct importing *m, struct err *err)
 static bool is_wanted(const struct importing *m, struct bytes note)
 {
     static const char destroy_key[] = "\ndestroy:";
-    if (m->wants_destructions)
+    if (m->pass->wants_destructions)
         return bytes_contain(note, destroy_key);
     return !loader_has_type(note, DOCUMENT_STATUS) && !loader_has_type(note, DOCUMENT_INVENTORY);
 }
@@ -367,7 +410,7 @@ static bool read_note(struct importing *m, const char *path, struct buf *note)
         return false;
 
     const char *reason = refusal(m, buf_view(note));
-    if (reason != NULL && !m->wants_destructions) /* the next pass reads the record again */
+    if (reason != NULL && !m->pass->wants_destructions) /* the next pass reads the record again */
         skip(m, path, bytes_str(reason));
     return reason == NULL && take_once(m, buf_view(note));
 }
@@ -389,6 +432,37 @@ static int import_note(void *arg, const char *path, const char *name, struct err
     m->count++;
     if (m->count == BATCH_COUNT || m->len >= BATCH_LEN)
         return publish_batch(m, err);
+    return 0;
+}
+
+/* ---- what is set aside */
+
+static int import_set_aside(void *arg, const char *path, const char *name, struct err *err)
+{
+    CLEANUP(buf_done) struct buf note = {};
+    if (!folder_is_document_name(name) || !read_note(arg, path, &note))
+        return 0;
+    return publish_set_aside(arg, path, buf_view(&note), err);
+}
+
+/* Nobody signs a hold, so only its name shows damage. */
+static int import_hold(void *arg, const char *path, const char *name, struct err *err)
+{
+    const struct importing *m = arg;
+    uint8_t hash[HASH_LEN];
+    if (backup_directory_hash_in_name(name, hash) != 0)
+        return 0;
+
+    CLEANUP(buf_done) struct buf text = {};
+    struct data_export_hold hold;
+    const bool is_intact = backup_directory_file_has_hash(path, hash) && file_read(path, NOTE_MAX, &text, NULL) == 0 &&
+                           data_export_hold_read(buf_view(&text), &hold);
+    if (!is_intact)
+        skip(m, path, bytes_str("it is damaged"));
+    else if (hold.number >= m->foreign_floor)
+        skip(m, path, bytes_str("it comes from a restore that this network has not been through"));
+    else
+        return publish_set_aside(m, path, buf_view(&text), err);
     return 0;
 }
 
@@ -425,21 +499,29 @@ static int import_subdirectory(void *arg, const char *backup, [[maybe_unused]] c
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
 
-    const struct path directory = path_in(backup, m->subdirectory);
-    const bool is_top = str_equal(m->subdirectory, ".");
-    TRY(backup_directory_each_file(is_top ? backup : directory.text, m->import_file, m, err));
+    const struct path directory = path_in(backup, m->pass->subdirectory);
+    const bool is_top = str_equal(m->pass->subdirectory, ".");
+    TRY(backup_directory_each_file(is_top ? backup : directory.text, m->pass->import_file, m, err));
 
     /* The node could report an envelope as new twice if one batch had it from two backups. */
-    if (str_equal(m->subdirectory, BACKUP_ENVELOPES))
+    if (str_equal(m->pass->subdirectory, BACKUP_ENVELOPES))
         TRY(publish_batch(m, err));
     return 0;
 }
 
-/* Policies verify the records and envelopes. The records come first, so that nothing opens that was removed. A
+/* Policies verify the records and envelopes. The records and holds come first, so that nothing opens that was closed. A
  * record that destroys versions comes before the later records of its secret, which do not repeat that. */
 int data_import(const struct host *h, const char *from, struct data_imported *ret, struct err *err)
 {
-    static const char *const order[] = {".", BACKUP_RECORDS, BACKUP_RECORDS, BACKUP_ENVELOPES, BACKUP_COLLATERAL};
+    static const struct import_pass passes[] = {
+        {".", import_note, false},
+        {BACKUP_RECORDS, import_note, true},
+        {BACKUP_RECORDS, import_note, false},
+        {BACKUP_HOLDS, import_hold, false},
+        {BACKUP_ENVELOPES, import_note, false},
+        {BACKUP_COLLATERAL, import_collateral, false},
+        {BACKUP_ASIDE, import_set_aside, false},
+    };
     struct importing *m = alloc_zeroed(1, sizeof(*m));
     *ret = (struct data_imported){.envelope_count = 0};
 
@@ -451,14 +533,18 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     m->progress_ms = clock_system_monotonic_ms() + PROGRESS_MS;
 
     int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
-    for (size_t i = 0; rc == 0 && i < COUNT_OF(order); i++) {
-        m->subdirectory = order[i];
-        m->wants_destructions = i == 1;
-        m->import_file = str_equal(order[i], BACKUP_COLLATERAL) ? import_collateral : import_note;
+    for (size_t i = 0; rc == 0 && i < COUNT_OF(passes); i++) {
+        m->pass = &passes[i];
         rc = backup_directory_each_backup(from, import_subdirectory, m, err);
         if (rc == 0)
             rc = publish_batch(m, err);
     }
+
+    if (rc == 0 && ret->refused_aside_count > 0)
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "the other data was imported, but the node that runs on %s cannot take what is set aside. Upgrade "
+                     "and restart it, and run this command again",
+                     h->name);
 
     empty_batch(m);
     message_free(m->view);

@@ -18,6 +18,7 @@
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/host/data_aside.h"
 #include "orchestrator/admin/commands/host/data_compare.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -43,8 +44,8 @@
 #define REFETCH_ADVICE "The node now fetches it again. If this error stays, empty its store (guides/maintenance.md)"
 #define HEX_LEN ((size_t)2 * HASH_LEN)
 
-static const char *const subdirectories[] = {
-    ".", PARTS_DIR, BACKUP_RECORDS, BACKUP_ENVELOPES, BACKUP_PAYLOADS, BACKUP_COLLATERAL};
+static const char *const subdirectories[] = {".",          PARTS_DIR,       BACKUP_RECORDS,   BACKUP_ENVELOPES,
+                                             BACKUP_ASIDE, BACKUP_PAYLOADS, BACKUP_COLLATERAL};
 
 struct saving {
     const struct host *host;
@@ -53,7 +54,7 @@ struct saving {
     struct buf current;   /* the SHA-256 of the name of each file whose content the node has */
     struct buf entries;   /* the same files, as lines of the list */
     struct buf unsaved;   /* the ids of the secrets with a file that could not be written */
-    struct buf set_aside; /* the text of BACKUP_SET_ASIDE */
+    struct buf set_aside; /* for data_aside.h */
     struct data_compare network;
     struct err write_error;
     struct remote *remote;
@@ -176,31 +177,35 @@ static int download_payload(struct saving *s, const struct document *envelope, s
     return rc;
 }
 
-/* `entry` describes the envelope. */
-static void save_payload(struct saving *s, const struct document *d, struct backup_entry entry)
+static int write_payload(struct saving *s, const struct document *d, struct err *err)
 {
     const struct envelope *e = &d->envelope;
+    if (backup_directory_has_payload(s->to, e))
+        return 0;
+
+    const bool is_damaged = path_exists(s->to, backup_directory_payload(e).text);
+    if (copy_own_payload(s, e, err) != 0)
+        TRY(download_payload(s, d, err));
+    count_written(s, is_damaged);
+    return 0;
+}
+
+/* `entry` describes the envelope. A thief may have put one that is set aside, and never have sent its large value. */
+static void save_payload(struct saving *s, const struct document *d, struct backup_entry entry, bool is_set_aside)
+{
+    const struct envelope *e = &d->envelope;
+    struct err why = {0};
+    const int rc = write_payload(s, d, &why);
+    if (rc == ERR_NOT_FOUND && is_set_aside)
+        return;
+
     WORDS_COPY(entry.path, backup_directory_payload(e).text);
     (void)snprintf(entry.type, sizeof(entry.type), BACKUP_TYPE_PAYLOAD);
     mark_current(s, &entry);
 
-    if (backup_directory_has_payload(s->to, e)) {
+    if (rc == 0)
         s->result->payload_count++;
-        return;
-    }
-
-    const bool is_damaged = path_exists(s->to, entry.path);
-    struct err why = {0};
-    int rc = copy_own_payload(s, e, &why);
-    if (rc != 0)
-        rc = download_payload(s, d, &why);
-    if (rc == 0) {
-        s->result->payload_count++;
-        count_written(s, is_damaged);
-        return;
-    }
-
-    if (rc == ERR_NOT_FOUND)
+    else if (rc == ERR_NOT_FOUND)
         (void)err_set(&s->result->lost_payload, rc, "no node serves the large value of %s, version %" PRIu64,
                       e->secret_name, d->version);
     else
@@ -226,7 +231,7 @@ static void save_envelope(struct saving *s, struct backup_entry entry, struct by
     static const char inline_key[] = "\npayload: ";
     struct document *d = !bytes_contain(note, inline_key) ? parse(note) : NULL;
     if (d != NULL && payload_is_on_nodes(&d->envelope))
-        save_payload(s, d, entry);
+        save_payload(s, d, entry, false);
     document_unref(d);
 
     s->result->envelope_count++;
@@ -261,11 +266,27 @@ static void save_text(struct saving *s, struct bytes text)
         save_file(s, loader_has_type(text, DOCUMENT_RECORD) ? BACKUP_RECORDS "/" : "", ".note", entry, text);
 }
 
-static void note_set_aside(struct saving *s, struct bytes note)
+static int save_set_aside(void *saving, struct document *d, struct err *)
 {
-    struct backup_entry entry = {.version = 0};
-    backup_entry_describe(&entry, note);
-    buf_printf(&s->set_aside, "version %" PRIu64 " of %s\n", entry.version, entry.name);
+    struct saving *s = saving;
+    struct backup_entry entry = {};
+    backup_entry_describe(&entry, d->note);
+    if (d->type == DOCUMENT_ENVELOPE && payload_is_on_nodes(&d->envelope))
+        save_payload(s, d, entry, true);
+
+    s->result->envelope_count += d->type == DOCUMENT_ENVELOPE;
+    save_file(s, BACKUP_ASIDE "/", ".note", entry, d->note);
+    return 0;
+}
+
+static void save_own_set_aside(struct saving *s, struct bytes note)
+{
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (document_parse_note(note, "the store", &d, NULL) != 0)
+        return;
+
+    (void)save_set_aside(s, d, NULL);
+    data_aside_add_own(&s->set_aside, s->host->loaded.shelf, d);
 }
 
 static void save_row(struct saving *s, uint8_t kind, struct bytes row)
@@ -275,7 +296,9 @@ static void save_row(struct saving *s, uint8_t kind, struct bytes row)
     else if (kind == DATA_EXPORT_DAMAGED)
         s->is_damaged = true;
     else if (kind == DATA_EXPORT_SET_ASIDE)
-        note_set_aside(s, row);
+        save_own_set_aside(s, row);
+    else if (kind == DATA_EXPORT_HOLD)
+        save_file(s, BACKUP_HOLDS "/", "", (struct backup_entry){.type = BACKUP_TYPE_HOLD}, row);
     else if (kind == DATA_EXPORT_COLLATERAL)
         save_file(s, BACKUP_COLLATERAL "/", "", (struct backup_entry){.type = BACKUP_TYPE_COLLATERAL}, row);
     else if (kind == DATA_EXPORT_TEXT)
@@ -323,9 +346,6 @@ static int save_store(struct saving *s, const char *config, struct err *err)
     save_text(s, h->loaded.pinned_root->note); /* the store lacks it */
     if (path_exists(h->state.text, "store/data.mdb"))
         TRY(user_run_reading(&h->node_user, &c, save_rows, s, err));
-
-    if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved) || !buf_ok(&s->set_aside))
-        return err_nomem(err);
     return 0;
 }
 
@@ -378,7 +398,12 @@ static int check_store(struct saving *s, bool has_caught_up, const struct err *u
     const int rc = data_compare_finish(&s->network, s->remote, &why);
     if (rc == ERR_STALE)
         return err_set(err, rc, "%.200s, which the store of %s lacks. " REFETCH_ADVICE, why.text, h->name);
-    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s", why.text);
+
+    if (data_aside_fetch(s->remote, &s->set_aside, save_set_aside, s, &why) != 0)
+        return err_set(err, ERR_UNAVAILABLE, "what the other nodes have set aside cannot be copied (%.500s)", why.text);
+    return 0;
 }
 
 static int save_and_check_store(struct saving *s, const char *config, struct err *err)
@@ -398,6 +423,9 @@ static int save_and_check_store(struct saving *s, const char *config, struct err
     TRY(save_store(s, config, err));
     if (check_store(s, has_caught_up, &unasked, &s->doubt) != 0)
         s->result->incomplete = s->doubt;
+
+    if (!buf_ok(&s->current) || !buf_ok(&s->entries) || !buf_ok(&s->unsaved))
+        return err_nomem(err);
     return 0;
 }
 
@@ -539,6 +567,7 @@ static int prepare(const struct saving *s, struct err *err)
     TRY(claim_directory(s, err));
     for (size_t i = 0; i < COUNT_OF(subdirectories); i++)
         TRY(backup_directory_make(path_in(s->to, subdirectories[i]).text, err));
+    TRY(backup_directory_make(path_in(s->to, BACKUP_HOLDS).text, err));
     return backup_directory_make(path_in(s->to, BACKUP_DELETED).text, err);
 }
 
@@ -562,12 +591,7 @@ static int write_list(const struct saving *s, struct err *err)
     if (!buf_ok(&text))
         return err_nomem(err);
 
-    const struct path set_aside = path_in(s->to, BACKUP_SET_ASIDE);
-    if (s->set_aside.len > 0)
-        TRY(backup_directory_write(set_aside.text, buf_view(&s->set_aside), err));
-    else
-        (void)unlink(set_aside.text);
-
+    (void)unlink(path_in(s->to, BACKUP_LEFT_OUT).text);
     TRY(backup_directory_write(path_in(s->to, BACKUP_LIST).text, buf_view(&text), err));
     return backup_directory_write_time(path_in(s->to, BACKUP_LISTED).text, list.saved_ms, err);
 }
@@ -631,7 +655,7 @@ int data_save(const struct host *h, const char *config, const char *to, struct d
     buf_init(&s.current, FILES_MAX * HASH_LEN);
     buf_init(&s.entries, BACKUP_LIST_MAX);
     buf_init(&s.unsaved, BACKUP_LIST_MAX);
-    buf_init(&s.set_aside, BACKUP_LIST_MAX);
+    buf_init(&s.set_aside, FILES_MAX * HASH_LEN);
 
     int rc = save(&s, config, err);
 

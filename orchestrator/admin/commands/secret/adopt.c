@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "common/admission/post_quantum.h"
 #include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/shelf_team.h"
@@ -42,24 +43,50 @@ int adopt_find_set_aside(struct remote *r, const struct named *n, const struct r
     return 0;
 }
 
-/* The leaver can sign another text with this number and have his own node list it, so most nodes decide. */
+static bool is_wanted(const struct edit_job *j, const struct remote_envelope *e)
+{
+    return !e->is_record && e->generation == j->edit.version;
+}
+
+/* *kept is NULL or a reference, and becomes the later renewal. */
+static int keep_later(const struct edit_job *j, const struct remote_envelope *e, struct document **kept,
+                      struct err *err)
+{
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(remote_batches_fetch_copies(j->remote, e, &d, err));
+    if (*kept != NULL && !hash_equal(d->envelope.repairs.subject, (*kept)->envelope.repairs.subject))
+        return err_set(err, ERR_EQUIVOCATION,
+                       "nothing was adopted, because the nodes have set aside different values as version %" PRIu64
+                       " of '%s'. Put the secret again",
+                       j->edit.version, j->edit.name);
+
+    if (*kept == NULL || d->issued_ms > (*kept)->issued_ms) {
+        document_unref(*kept);
+        *kept = document_ref(d);
+    }
+    return 0;
+}
+
+/* The leaver can sign another text with this number and have his own node list it, so most nodes decide. After a
+ * restore from that node's backup, all nodes have both. The caller releases *ret also after a failure. */
 static int fetch(const struct edit_job *j, struct document **ret, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
     const struct versions_query q = {j->remote, .owner = j->secret.owner, .set_aside_id = j->secret.id};
     TRY(versions_lists_set_aside(&q, &list, err));
 
-    const struct remote_envelope *best = NULL;
-    for (size_t i = 0; i < list.count; i++) {
-        const struct remote_envelope *e = &list.at[i];
-        const bool is_wanted = !e->is_record && e->generation == j->edit.version;
-        if (is_wanted && (best == NULL || e->holder_count > best->holder_count))
-            best = e;
-    }
-    if (best == NULL)
+    uint64_t most = 0;
+    for (size_t i = 0; i < list.count; i++)
+        if (is_wanted(j, &list.at[i]))
+            most = max_u64(most, list.at[i].holder_count);
+    if (most == 0)
         return err_set(err, ERR_NOT_FOUND, "no version %" PRIu64 " of '%s' is set aside; see `enfilade secret history`",
                        j->edit.version, j->edit.name);
-    return remote_batches_fetch_copies(j->remote, best, ret, err);
+
+    for (size_t i = 0; i < list.count; i++)
+        if (is_wanted(j, &list.at[i]) && list.at[i].holder_count == most)
+            TRY(keep_later(j, &list.at[i], ret, err));
+    return 0;
 }
 
 /* ---- the policy that the adopted version names */
