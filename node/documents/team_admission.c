@@ -77,8 +77,13 @@ static int check_no_weaker(const struct node *n, struct store_txn *t, const stru
     return 0;
 }
 
+static bool is_rolled_back(const struct secret_state *state, struct secret_version v)
+{
+    return v.origin >= state->bounds.removed_below && !secret_state_prefers(state, v, (struct secret_version){});
+}
+
 /* The newest version counts if the secret was removed, or if it is about to become current. It does not if a holder has
- * rolled it back, because no version could match two policies. */
+ * rolled it back, because no version could match two policies. A node that copies or imports may then have no other. */
 static int compare_with_secret(const struct node *n, struct store_txn *t, const struct document *d, bool is_replica,
                                struct err *err)
 {
@@ -97,6 +102,8 @@ static int compare_with_secret(const struct node *n, struct store_txn *t, const 
         return err_set(err, ERR_POLICY, "the secret was removed and deleted, so a holder must put it first");
 
     const struct secret_version v = envelope_record_version(&newest);
+    if (is_replica && secret.best.generation == 0 && is_rolled_back(&secret.state, v))
+        return 0;
     if (newest.generation != 0 && (secret.best.generation == 0 || secret_state_prefers(&secret.state, v, secret.best)))
         TRY(check_no_weaker(n, t, e, newest.hash, err));
     if (secret.best.generation != 0)

@@ -102,6 +102,8 @@ static int offer_record(enum network_key key, const char *name, uint64_t number,
     d.record.bounds = o.bounds;
     d.record.locked_below = o.locked_below;
     d.record.destroys = o.destroys;
+    d.record.current = o.current;
+    d.record.as_of = o.as_of;
     assert_int_equal(owner_record_sign(&d, &by, &note, NULL), 0);
 
     buf_init(&approved, NOTE_MAX);
@@ -369,6 +371,30 @@ static void an_exhausted_history_leaves_the_secret_closed(void **state)
     assert_int_equal(report()->set_aside_count, 0);
 }
 
+static void restore_hold(struct record_hold hold)
+{
+    struct store_txn *t = NULL;
+    assert_int_equal(store_begin(world.node.store, true, &t, NULL), 0);
+    assert_int_equal(record_store_restore_hold(t, owner, id, hold, NULL), 0);
+    assert_int_equal(store_commit(t, NULL), 0);
+}
+
+static void a_restored_hold_ends_with_a_holders_next_record(void **state)
+{
+    (void)state;
+    const struct record_hold hold = {.closed_below = 2, .number = 9, .root_issued_ms = NETWORK_ISSUED_MS};
+    assert_int_equal(put(HEIDI, 1), 0);
+    assert_int_equal(record(HEIDI, 3, 0, 0), 0);
+    restore_hold(hold);
+    restore_hold((struct record_hold){.closed_below = 0});
+    assert_int_equal(current(), 0);
+
+    /* An old backup does not bring it back. */
+    assert_int_equal(record(HEIDI, 10, 0, 0), 0);
+    restore_hold(hold);
+    assert_int_equal(current(), 1);
+}
+
 /* ---- writers */
 
 static void a_writer_needs_a_holders_policy_and_weakens_nothing(void **state)
@@ -391,6 +417,21 @@ static void a_writer_needs_a_holders_policy_and_weakens_nothing(void **state)
     assert_int_equal(put_with_other_rules(HEIDI, 7), 0);
     assert_int_equal(put(CI, 6), 0);
     assert_int_equal(put(CI, 8), ERR_POLICY);
+}
+
+/* A restored node gets the record first, and then the versions from the lowest up. */
+static void a_writers_version_is_copied_after_a_rollback_to_it(void **state)
+{
+    (void)state;
+    assert_int_equal(offer(network_sign(net, net->policy_text, KEY_BIT(KEY_POLICY) | KEY_BIT(HEIDI))), 0);
+    assert_int_equal(put_with_other_rules(HEIDI, 2), 0);
+    assert_int_equal(offer_record(HEIDI, NAME, 6, (struct owner_record){.current = 4, .as_of = 5}, false), 0);
+
+    assert_int_equal(put(CI, 4), ERR_POLICY);
+    is_replica = true;
+    assert_int_equal(put(CI, 4), 0);
+    assert_int_equal(current(), 4);
+    assert_int_equal(put_with_other_rules(CI, 7), ERR_POLICY);
 }
 
 /* ---- takeovers */
@@ -454,7 +495,9 @@ int main(void)
         CASE(a_restart_finishes_the_work),
         CASE(a_list_cannot_reopen_a_weaker_version),
         CASE(an_exhausted_history_leaves_the_secret_closed),
+        CASE(a_restored_hold_ends_with_a_holders_next_record),
         CASE(a_writer_needs_a_holders_policy_and_weakens_nothing),
+        CASE(a_writers_version_is_copied_after_a_rollback_to_it),
         CASE(a_former_owner_removes_nothing),
         CASE(a_new_owner_only_undoes_the_removal),
     };

@@ -13,6 +13,7 @@ target_sources(enfilade-admin PRIVATE
   data_aside.c
   data_compare.c
   data_import.c
+  data_order.c
   data_save.c
   describe.c
   entry_hand_out.c

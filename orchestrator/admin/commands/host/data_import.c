@@ -11,6 +11,7 @@
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/restore_plan.h"
+#include "orchestrator/admin/commands/host/data_order.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/client/control.h"
 #include "orchestrator/client/remote/remote_state.h"
@@ -349,6 +350,17 @@ static int take_outcome(const struct importing *m, size_t i, const struct msg_po
     return import_payload(m, m->paths[i].text, note, bytes_is(outcome->text, "new") ? "" : NULL, err);
 }
 
+/* The node compares a writer's version with those on its disk, where an earlier one of the same batch is only now. */
+static int take_or_repeat(const struct importing *m, size_t i, const struct msg_posted *outcome, struct err *err)
+{
+    if (remote_code(outcome->code) != ERR_POLICY)
+        return take_outcome(m, i, outcome, err);
+
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
+    TRY(publish(m, &(struct msg_note){buf_view(&m->notes[i])}, 1, &answer, err));
+    return take_outcome(m, i, answer->published.outcomes.at, err);
+}
+
 static void empty_batch(struct importing *m)
 {
     for (size_t i = 0; i < m->count; i++)
@@ -367,7 +379,7 @@ static int publish_batch(struct importing *m, struct err *err)
     struct message *answer = NULL;
     int rc = publish(m, notes, m->count, &answer, err);
     for (size_t i = 0; rc == 0 && i < m->count; i++)
-        rc = take_outcome(m, i, &answer->published.outcomes.at[i], err);
+        rc = take_or_repeat(m, i, &answer->published.outcomes.at[i], err);
     message_free(answer);
 
     m->file_count += m->count;
@@ -499,14 +511,13 @@ static int import_subdirectory(void *arg, const char *backup, [[maybe_unused]] c
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
 
-    const struct path directory = path_in(backup, m->pass->subdirectory);
-    const bool is_top = str_equal(m->pass->subdirectory, ".");
-    TRY(backup_directory_each_file(is_top ? backup : directory.text, m->pass->import_file, m, err));
+    if (str_equal(m->pass->subdirectory, "."))
+        return backup_directory_each_file(backup, m->pass->import_file, m, err);
 
-    /* The node could report an envelope as new twice if one batch had it from two backups. */
-    if (str_equal(m->pass->subdirectory, BACKUP_ENVELOPES))
-        TRY(publish_batch(m, err));
-    return 0;
+    /* The node sorts each batch by version, and could report an envelope as new twice if one had it from two backups.
+     */
+    TRY(data_order_each_file(path_in(backup, m->pass->subdirectory).text, m->pass->import_file, m, err));
+    return publish_batch(m, err);
 }
 
 /* Policies verify the records and envelopes. The records and holds come first, so that nothing opens that was closed. A
@@ -535,7 +546,7 @@ int data_import(const struct host *h, const char *from, struct data_imported *re
     int rc = ask(m, &(struct message){.type = MESSAGE_VIEW_GET}, MESSAGE_VIEW, &m->view, err);
     for (size_t i = 0; rc == 0 && i < COUNT_OF(passes); i++) {
         m->pass = &passes[i];
-        rc = backup_directory_each_backup(from, import_subdirectory, m, err);
+        rc = data_order_each_backup(from, import_subdirectory, m, err);
         if (rc == 0)
             rc = publish_batch(m, err);
     }
