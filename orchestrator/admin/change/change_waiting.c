@@ -32,6 +32,13 @@ const char *change_waiting_successor(const struct change_pending *pending, const
     return successor;
 }
 
+bool change_waiting_is_unfinished(const struct change_pending *pending, const struct document *roster,
+                                  const struct successor_pair *line)
+{
+    return roster_find(roster, bytes_str(line->replaced)) != NULL &&
+           change_waiting_successor(pending, line->replaced) == NULL;
+}
+
 const struct document *change_waiting_last_roster(const struct change_pending *pending)
 {
     for (size_t i = 0; i < pending->count; i++) {

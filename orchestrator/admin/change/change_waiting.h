@@ -10,6 +10,10 @@
 
 /* Returns the node that a half-applied change has added in place of this one, which has not left yet, or NULL. */
 const char *change_waiting_successor(const struct change_pending *pending, const char *node);
+/* Returns true for a line of the roster whose replaced node is still there, and that no half-applied change removes. A
+ * restore or an urgent change has ended that change, or the nodes have dropped it after two months. */
+bool change_waiting_is_unfinished(const struct change_pending *pending, const struct document *roster,
+                                  const struct successor_pair *line);
 /* Returns the roster with which a half-applied change will end, or NULL if none has a roster left. */
 const struct document *change_waiting_last_roster(const struct change_pending *pending);
 /* Returns the highest version that a complete change other than `except` gives the roster. `except` may be NULL. */

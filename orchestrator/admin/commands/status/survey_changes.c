@@ -56,13 +56,12 @@ struct description survey_changes_unfinished_advice(const char *old, const char 
         old, successor, old, successor, successor);
 }
 
-/* An urgent change of the roster has overtaken such a replacement, or the nodes have dropped it after two months. */
 static void find_unfinished_replacements(struct survey *s)
 {
     for (size_t i = 0; s->roster != NULL && i < s->roster->roster.successor_count; i++) {
         const char *old = s->roster->roster.successors[i].replaced;
         const char *successor = s->roster->roster.successors[i].successor;
-        if (roster_find(s->roster, bytes_str(old)) == NULL || change_waiting_successor(&s->changes, old) != NULL)
+        if (!change_waiting_is_unfinished(&s->changes, s->roster, &s->roster->roster.successors[i]))
             continue;
 
         findings_add(s, FINDING_REPLACEMENT_UNFINISHED, NULL,

@@ -38,7 +38,8 @@ struct invocation {
     struct repair_report report;
     struct path test_config; /* the client.yaml for --network */
     struct remote *remote;
-    struct description advice; /* about a replacement that waits for this repair */
+    struct description advice;    /* about a replacement that waits for this repair */
+    struct description unremoved; /* the replaced nodes that no change is about to remove */
 };
 
 /* ---- the nodes that are being replaced */
@@ -92,15 +93,47 @@ static void add_applying(struct invocation *c, const struct change_pending *pend
     }
 }
 
+static bool is_replaced(const struct repair_wishes *wishes, const char *node)
+{
+    for (size_t i = 0; i < wishes->replacement_count; i++)
+        if (str_equal(wishes->replacements[i].node, node))
+            return true;
+    return false;
+}
+
+/* A successor that is revoked or leaves gives its shares back, so a later line counts before an earlier one. */
+static void add_unfinished(struct invocation *c, const struct change_pending *pending)
+{
+    const struct document *roster = shelf_roster(c->remote->shelf), *status = shelf_last_status(c->remote->shelf);
+    struct repair_wishes *wishes = &c->wishes;
+    for (size_t i = roster->roster.successor_count; i-- > 0 && wishes->replacement_count < REPAIR_REPLACEMENTS_MAX;) {
+        const struct successor_pair *line = &roster->roster.successors[i];
+        const bool successor_stays =
+            !is_replaced(wishes, line->successor) && !status_revokes(status, REVOKED_NODE, bytes_str(line->successor));
+        if (!successor_stays || is_replaced(wishes, line->replaced) ||
+            !change_waiting_is_unfinished(pending, roster, line))
+            continue;
+
+        struct repair_replacement *r = &wishes->replacements[wishes->replacement_count++];
+        *r = (struct repair_replacement){.is_preferred = true};
+        WORDS_COPY(r->node, line->replaced);
+        WORDS_COPY(r->successor, line->successor);
+        description_add(&c->unremoved, " ", "%s", line->replaced);
+    }
+}
+
 static int find_replacements(struct invocation *c, struct err *err)
 {
     c->wishes.replacement_count = 0;
+    c->unremoved = (struct description){};
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
 
     CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
     TRY(change_pending_read(c->remote, c->remote->shelf, &pending, err));
     add_applying(c, &pending);
+    if (c->replacements.count == 0)
+        add_unfinished(c, &pending);
     return 0;
 }
 
@@ -292,6 +325,10 @@ static int run(void *arguments, struct operands, struct err *err)
     const bool is_stuck = counts[REPAIR_NEEDS_CONSENT] == 0 && counts[REPAIR_FAILED] + counts[REPAIR_IMPOSSIBLE] > 0;
     if (is_stuck && !c->json && c->advice.text[0] != '\0')
         printf("\n%s.\n", c->advice.text);
+
+    const bool has_finished = result == EXIT_DONE && !c->wishes.is_dry_run;
+    if (has_finished && !c->json && c->network == NULL && c->unremoved.text[0] != '\0')
+        printf("To finish the replacement, the administrators run `enfilade remove %s`.\n", c->unremoved.text);
     repair_report_clear(&c->report);
     remote_close(c->remote);
     return result;
@@ -300,7 +337,8 @@ static int run(void *arguments, struct operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_LIST(struct invocation, replacements, "replace", "OLD[=NEW]",
                 "Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not needed for a "
-                "node that is revoked or removed, or that a signed change is about to remove.",
+                "node that is revoked or removed, that a signed change is about to remove, or whose successor the "
+                "roster names.",
                 .keys = &cli_first_of_each_key),
     OPTION_FLAG(struct invocation, wishes.is_dry_run, "dry-run",
                 "Only report what would be repaired, and what is missing."),
