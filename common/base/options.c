@@ -31,11 +31,25 @@ static void mark_overridden(struct options *p)
     p->overridden |= UINT64_C(1) << row;
 }
 
+/* The only optional values are durations. In `--wait 40s` the next argument is one, and in `--wait shop/db` it is not.
+ */
+static bool has_optional_value_next(const struct options *p)
+{
+    if (p->next == p->argc)
+        return false;
+
+    const char *next = p->argv[p->next];
+    const bool is_duration = isdigit((unsigned char)next[0]) && next[strspn(next, "0123456789dhms")] == '\0';
+    return is_duration || strcmp(next, p->option->implied) == 0;
+}
+
 /* attached is the value if it was part of the option's own argument, and otherwise NULL. */
 static int store_value(struct options *p, const char *attached, struct err *err)
 {
     const struct cli_option *o = p->option;
-    p->text = attached != NULL ? attached : o->implied;
+    p->text = attached;
+    if (p->text == NULL && o->implied != NULL && !has_optional_value_next(p))
+        p->text = o->implied;
     if (p->text == NULL && p->next == p->argc)
         return err_set(err, ERR_USAGE, "--%s needs a value", o->name);
     if (p->text == NULL)

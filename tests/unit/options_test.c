@@ -87,13 +87,20 @@ static void some_arguments_with_dashes_are_operands(void **state)
         assert_string_equal(r.operands.at[i], expected[i]);
 }
 
-static void an_optional_value_must_be_attached(void **state)
+static void an_optional_value_is_attached_or_a_duration(void **state)
 {
     (void)state;
     struct result r;
-    assert_int_equal(parse(strict, "--wait 5s", &r), 0);
+    assert_int_equal(parse(strict, "--wait 2fa", &r), 0);
     assert_string_equal(r.wait, "forever");
     assert_int_equal(r.operands.count, 1);
+    assert_int_equal(parse(strict, "--wait 1m30s 5s", &r), 0);
+    assert_string_equal(r.wait, "1m30s");
+    assert_int_equal(r.operands.count, 1);
+    assert_int_equal(parse(strict, "--wait forever", &r), 0);
+    assert_int_equal(r.operands.count, 0);
+    assert_int_equal(parse(strict, "name --wait", &r), 0);
+    assert_string_equal(r.wait, "forever");
     assert_int_equal(parse(strict, "--wait=5s", &r), 0);
     assert_string_equal(r.wait, "5s");
 }
@@ -200,7 +207,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(options_and_operands_come_in_any_order),
         cmocka_unit_test(some_arguments_with_dashes_are_operands),
-        cmocka_unit_test(an_optional_value_must_be_attached),
+        cmocka_unit_test(an_optional_value_is_attached_or_a_duration),
         cmocka_unit_test(errors_name_the_argument),
         cmocka_unit_test(lists_are_bounded),
         cmocka_unit_test(gnu_syntax_agrees_with_getopt_long),

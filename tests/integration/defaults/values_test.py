@@ -150,6 +150,11 @@ class Values(unittest.TestCase):
                 world.execute(["bash", "-c", line], self.w.env_of(founded.OWNER))
                 self.assertEqual(self.get(f"recipe{i}"), first)
 
+    def test_wait_takes_a_duration_after_a_space_too(self):
+        self.put("awaited", b"value")
+        for words in (("--wait", "40s", "--env", "V=shop/awaited", "--", "sh", "-c", 'printf %s "$V"'), ("--wait", "shop/awaited", "--", "sh", "-c", "cat <&3")):
+            self.assertEqual(self.workload("run", *words).stdout, b"value")
+
     def test_a_repeated_option_drops_no_value(self):
         done = self.put("repeated", b"value", "--expires", "30d", "--expires", "never", code=None)
         self.assertEqual((self.get("repeated"), done.code), (None, 2))
