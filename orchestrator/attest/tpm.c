@@ -47,7 +47,8 @@ int tpm_check(TSS2_RC rc, const char *doing, struct err *err)
         return 0;
 
     const char *cure = find_cure(rc);
-    return err_set(err, tpm_asks_again(rc, 0) ? ERR_UNAVAILABLE : ERR_IO, "TPM: %s: %s (0x%08x)%s%s", doing,
+    const bool is_unavailable = cure != NULL || tpm_asks_again(rc, 0);
+    return err_set(err, is_unavailable ? ERR_UNAVAILABLE : ERR_IO, "TPM: %s: %s (0x%08x)%s%s", doing,
                    Tss2_RC_Decode(rc), rc, cure != NULL ? ": " : "", cure != NULL ? cure : "");
 }
 
@@ -325,7 +326,9 @@ int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
             restore(t, &t->ak);
             rc = operation(t, arg, err);
         }
-        if (rc != ERR_IO)
+
+        /* A TPM that is unavailable although it is connected may be full of the keys that flush_left_behind removes. */
+        if (rc != ERR_IO && (rc != ERR_UNAVAILABLE || t->sys == NULL))
             break;
         disconnect(t);
     }

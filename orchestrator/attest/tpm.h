@@ -5,8 +5,8 @@
  * serialised.
  *
  * Every function that takes a TPM can return: ERR_IO if the TPM or the connection failed, after one reconnect;
- * ERR_EVIDENCE if its answer is unacceptable; ERR_UNAVAILABLE if its device or socket does not exist yet; ERR_CONFIG
- * if it never will, or this user may not use it; ERR_NOMEM. */
+ * ERR_EVIDENCE if its answer is unacceptable; ERR_UNAVAILABLE if its device or socket does not exist yet, or if it is
+ * full, locked or not started; ERR_CONFIG if the device never will exist, or this user may not use it; ERR_NOMEM. */
 #ifndef ENFILADE_ATTEST_TPM_H
 #define ENFILADE_ATTEST_TPM_H
 

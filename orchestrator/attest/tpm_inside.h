@@ -46,12 +46,13 @@ struct tpm {
     struct tpm_values last;
 };
 
-/* tpm_run runs the operation under the lock. After ERR_IO it reconnects and runs it once more, with no key loaded. */
+/* tpm_run runs the operation under the lock. After ERR_IO or ERR_UNAVAILABLE it reconnects and runs it once more, with
+ * no key loaded. */
 typedef int (*tpm_operation)(struct tpm *t, void *arg, struct err *err);
 MUST_CHECK int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err);
 
 /* ---- within an operation */
-MUST_CHECK int tpm_check(TSS2_RC rc, const char *doing, struct err *err); /* 0 or ERR_IO */
+MUST_CHECK int tpm_check(TSS2_RC rc, const char *doing, struct err *err); /* ERR_IO, ERR_UNAVAILABLE */
 bool tpm_has_refused(TSS2_RC rc); /* the TPM itself rejected a handle, session or parameter */
 bool tpm_asks_again(TSS2_RC rc, unsigned sent);
 MUST_CHECK int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err);

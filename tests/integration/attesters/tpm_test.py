@@ -47,6 +47,13 @@ class Tpm(Case):
         self.assertEqual(self.chip.tool("getcap", "handles-transient"), "")
         self.evidence(self.tpm | {"device": self.chip.relayed("stuck")}, code=4, says="TPM: quoting")
 
+    def test_a_tpm_that_other_programs_have_filled_is_unavailable(self):
+        for _ in range(3):  # as many keys as swtpm holds
+            self.chip.tool("createprimary", "-C", "o", "-G", "ecc")
+        self.evidence(self.tpm, code=4, says="other programs have filled it")
+        self.chip.tool("flushcontext", "-t")
+        self.evidence(self.tpm)
+
     def test_a_persistent_key_with_a_certificate(self):
         own = self.tpm | {"key": "0x81010002"}
         self.evidence(own, code=2, says="nothing at 0x81010002")
