@@ -201,12 +201,24 @@ static int convert_needs(const struct raw_needs *raw, struct needs *n, struct er
     return convert_regions("avoid_regions", raw->avoid_regions, raw->avoid_regions_count, n, err);
 }
 
+static bool is_only_name(const struct raw_operation *from)
+{
+    return from->envelope == NULL && from->owner == NULL && from->operation == NULL;
+}
+
+/* `enroll` must read the file in order to add a new prefix's owner, and the other secrets must open meanwhile. So such
+ * an entry is left out, and config_resolve tells whoever asks for its name. */
+static bool awaits_owner(const struct raw_operation *from, const struct client_config *c)
+{
+    return is_only_name(from) && strchr(from->name, '/') != NULL && secret_name_is_valid(from->name) &&
+           secret_name_owner(c->owners, c->owner_count, from->name) == NULL;
+}
+
 /* An entry without an envelope stands for the secret of that name, which `owners` finds. */
 static int identify_operation(const struct raw_operation *from, const struct client_config *c,
                               struct client_operation *to, struct err *err)
 {
-    bool is_only_name = from->envelope == NULL && from->owner == NULL && from->operation == NULL;
-    if (is_only_name && c->owner_count > 0) {
+    if (is_only_name(from) && c->owner_count > 0) {
         if (config_resolve(c, from->name, to, err) != 0)
             return err_wrap(err, ERR_CONFIG, "operations");
         return 0;
@@ -243,7 +255,9 @@ static int convert_operations(const char *path, const struct raw *raw, struct cl
 
     for (unsigned i = 0; i < raw->operations_count; i++) {
         const struct raw_operation *from = &raw->operations[i];
-        struct client_operation *to = &c->operations[i];
+        struct client_operation *to = &c->operations[c->operation_count];
+        if (awaits_owner(from, c))
+            continue;
         if (config_secret(c, from->name) != NULL)
             return err_set(err, ERR_CONFIG, "operations: '%s' is listed twice", from->name);
         TRY(identify_operation(from, c, to, err));

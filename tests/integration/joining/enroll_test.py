@@ -101,15 +101,19 @@ class Enroll(unittest.TestCase):
 
     def step_4_running_it_again_updates_the_pins_and_keeps_other_settings(self):
         path = self.w.etc("web-1") / "client.yaml"
-        path.write_text(path.read_text() + "deadline_s: 77 # ours\n")
+        path.write_text(path.read_text() + "deadline_s: 77 # ours\n" + "operations: [{name: lab/key}, {name: shop/db}]\n")  # lab/ has no owner there yet
         before = self.config("web-1")
+        self.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
+        self.assertEqual(self.w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
+        self.assertIn("`enfilade enroll`", self.w.on("web-1", "secret", "get", "lab/key", code=2).err)
+
         self.enroll("web-1")
         after = self.config("web-1")
         self.assertEqual({key for key in before | after if before.get(key) != after.get(key)}, {"root", "root_hash", "owners"})
         self.assertEqual(after["root_hash"], self.w.invitation[-64:])
         self.assertEqual([row["prefix"] for row in after["owners"]], ["shop/", "lab/"])
         self.assertIn("# ours", path.read_text())
-        self.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
+        self.assertEqual([row["name"] for row in json.loads(self.w.on("web-1", "list", "--json").out)["secrets"]], ["lab/key", "shop/db"])
         self.assertEqual(self.w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
 
     def step_4b_device_check_notices_a_replaced_tpm(self):
