@@ -689,7 +689,7 @@ static const struct command_option options[] = {
                 "The workload's name. The default is the host name up to its first dot."),
     OPTION_TEXT(struct enrolment, options.group, "group", "GROUP",
                 "Let this group's members read the workload's key, and so open all its secrets. Later keys get the "
-                "same group. `--group root` undoes it."),
+                "same group. Another group is refused until `--group root` has undone it."),
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
                 "Its TPM, such as device:/dev/tpmrm0. The default is the `tpm2` attester of an existing client.yaml. "
                 "Otherwise it is $ENFILADE_TCTI or the kernel's TPM. A machine that is enrolled without a TPM gets one "

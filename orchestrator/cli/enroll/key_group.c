@@ -4,11 +4,13 @@
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/net/identity.h"
+#include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/join/identity_files.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -82,6 +84,34 @@ static int recall(const char *record, struct buf *ret, struct err *err)
     return 0;
 }
 
+/* Returns the group that can read the key, or that a new key would get, or 0. */
+static gid_t present_group(const char *key, const char *recalled)
+{
+    struct stat found;
+    if (stat(key, &found) == 0)
+        return (found.st_mode & S_IRGRP) != 0 ? found.st_gid : 0;
+
+    gid_t group = 0;
+    return recalled != NULL && find_group(recalled, &group, &(struct err){}) == 0 ? group : 0;
+}
+
+/* A file has one group, so the first application would fail at its next start. */
+static int refuse_second_group(gid_t present, gid_t wanted, struct err *err)
+{
+    if (present == 0 || wanted == 0 || present == wanted)
+        return 0;
+
+    const struct group *found = getgrgid(present);
+    char number[16];
+    (void)snprintf(number, sizeof(number), "%u", present);
+    const char *name = found != NULL ? found->gr_name : number;
+    return err_set(err, ERR_USAGE,
+                   "the key stays with the group %.64s, whose programs would lose it. Add the other application's user "
+                   "to that group with `usermod -aG %.200s USER`. To change the group instead, first take the key back "
+                   "with `--group root`",
+                   name, shell_word(name).text);
+}
+
 int key_group_prepare_key(struct key_group_files files, const char *name, struct err *err)
 {
     struct path copy = *files.key;
@@ -92,15 +122,17 @@ int key_group_prepare_key(struct key_group_files files, const char *name, struct
     if (name != NULL && geteuid() != 0)
         return err_set(err, ERR_USAGE, "only root can give --group");
 
-    CLEANUP(buf_done) struct buf recalled = {0};
-    if (name == NULL && is_new && geteuid() == 0)
-        TRY(recall(record.text, &recalled, err));
-    if (recalled.len > 0)
-        name = buf_cstr(&recalled);
+    CLEANUP(buf_done) struct buf remembered = {0};
+    if (is_new && geteuid() == 0)
+        TRY(recall(record.text, &remembered, err));
+    const char *recalled = remembered.len > 0 ? buf_cstr(&remembered) : NULL;
+    if (name == NULL)
+        name = recalled;
 
     gid_t group = 0;
     if (name != NULL)
         TRY(find_group(name, &group, err));
+    TRY(refuse_second_group(present_group(files.key->text, recalled), group, err));
     if (is_new)
         TRY(make_key(files.key->text, err));
     if (name == NULL)

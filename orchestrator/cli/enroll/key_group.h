@@ -10,7 +10,8 @@ struct key_group_files {
 };
 
 /* Makes the key if there is none. It gets the group with this name, which is remembered beside it. If that is NULL,
- * a new key gets the remembered group, and an existing one stays as it is. ERR_USAGE, ERR_CONFIG, ERR_IO. */
+ * a new key gets the remembered group, and an existing one stays as it is. Only the group root replaces another.
+ * ERR_USAGE, ERR_CONFIG, ERR_IO. */
 MUST_CHECK int key_group_prepare_key(struct key_group_files files, const char *name, struct err *err);
 
 #endif

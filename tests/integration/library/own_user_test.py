@@ -77,6 +77,15 @@ class OwnUser(unittest.TestCase):
         self.host.run(f"rm -r {STATE}")
         self.assert_all_open()
 
+    def step_2_the_key_is_not_taken_from_the_first_application(self):
+        self.host.run("useradd second")
+        refused = self.host.run("enfilade enroll --group second", code=None)
+        self.assertEqual((self.as_user(COMMAND, code=None).code, refused.code), (0, 2))
+
+        self.host.run(re.search("`(usermod .*) USER`", refused.err)[1] + " second; usermod -aG tss second")
+        for user in ("shop", "second"):
+            self.assertEqual(self.as_user(COMMAND, user).out, f"{len(VALUE)}\n")
+
     def step_3_root_and_the_agent_keep_working(self):
         self.assertEqual(self.net.opens().out, VALUE)
         self.host.run(f"enfilade enroll; enfilade device describe --id web-1 --key {KEY}")
@@ -111,6 +120,7 @@ class OwnUser(unittest.TestCase):
         self.host.run("tpm stop /var/lib/tpm; rm -r /var/lib/tpm")
         self.host.start_tpm()
         self.host.run(TPM_FOR_TSS)
+        self.host.run(f"enfilade enroll {net.invitation} --name web-2 --group other --wait 0", code=2)
         job = self.host.start(f"umask 077; enfilade enroll {net.invitation} --name web-2 --json")
         until(lambda: job.read(1).endswith("\n"), 10, "enroll prints its request")
         request = job.read(1)
@@ -142,6 +152,8 @@ class OwnUser(unittest.TestCase):
         self.as_user(COMMAND)
         self.host.run("enfilade enroll --group root")
         self.assert_names_the_step(self.as_user(COMMAND, code=2))
+        self.host.run("enfilade enroll --group other && usermod -aG tss other")
+        self.as_user(COMMAND, "other")
 
 
 if __name__ == "__main__":
