@@ -3,6 +3,7 @@
     many_devices.revoke(w, ids[-1000:])
 
 Enrolling 50,000 devices takes about two seconds."""
+import base64
 import datetime
 import hashlib
 import os
@@ -68,3 +69,11 @@ def enrol(w, count, walking=0, prefix="host", days=30):
 def revoke(w, ids):
     (w.dir / "revoked.table").write_text("\n".join(ids))
     w.run("document", "status", "--network", w.net, "--revoke-devices", w.dir / "revoked.table", seconds=600)
+
+
+def request_of(network, name):
+    """Returns the pending item that `enfilade enroll` would post, and its fingerprint."""
+    spki = ec.generate_private_key(ec.SECP256R1()).public_key().public_bytes(serialization.Encoding.DER, SPKI)
+    body = f"enfilade: join-workload/v1\nnetwork: {network}\nname: {name}\nspki: {base64.b64encode(spki).decode()}\n".encode()
+    fingerprint = hashlib.sha256(body).hexdigest()[:32]
+    return {"topic": f"request/{fingerprint}", "body": body}, fingerprint

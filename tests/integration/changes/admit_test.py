@@ -8,10 +8,13 @@ import unittest
 
 import yaml
 
+import logins
+import many_devices
 import wording
 from changes import VALUE, Case
-from founded import Administered, extended
+from founded import DOMAIN, Administered, extended
 from policy_edits import RSA
+from signed_directly import key_of
 from story import story
 from world import BIN, LONG_S, until
 
@@ -295,6 +298,18 @@ class Admit(Case):
         w, name = self.w, "web.0123456789ab"
         refused = w.on("web-9", "enroll", w.invitation, "--name", name, "--key-only", "--dir", w.etc("web-9"), "--wait", "0", code=2)
         self.assertIn(wording.FLEET_NAME, refused.err)
+
+        item, fingerprint = many_devices.request_of(DOMAIN, name)  # as an earlier release would post it
+        for node in ("c1", "n1", "n2"):
+            with logins.Line(w, node) as line:
+                line.log_in(key_of(w, "alice"))
+                self.assertFalse(line.get("ItemPut", {"item": item}, "Posted").get("code"))
+
+        row = f"workloads:\n  - {{name: {name}, fingerprint: {fingerprint}}}\n"
+        refused = w.on("alice", "add", "--workloads", name, "--weaker-evidence", name, "--dry-run", stdin=row.encode(), code=2)
+        self.assertIn(wording.FLEET_NAME, refused.err)
+        w.describe("workloads", name, fingerprint=fingerprint)
+        self.assertIn(wording.FLEET_NAME, w.plan("c1", "--dry-run", code=2).err)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # fleet_test: `plan` enrols thousands of workloads, and a command costs about as much as with a hundredth of them.
 """With ENFILADE_LONG=ON, 20,000 workloads post requests and are planned. Otherwise most of 5,000 come from a table."""
-import base64
 import concurrent.futures
 import contextlib
 import hashlib
@@ -12,8 +11,6 @@ import re
 import unittest
 
 import yaml
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import ec
 
 import costs
 import logins
@@ -39,14 +36,6 @@ class Counted(Founded):
     def connect_holders(self):
         super().connect_holders()
         self.described |= {"admit_enrolled_keys": True, "device_cas": []}
-
-
-def request_of(name):
-    """Returns the pending item that `enfilade enroll` would post, and its fingerprint."""
-    spki = ec.generate_private_key(ec.SECP256R1()).public_key().public_bytes(serialization.Encoding.DER, many_devices.SPKI)
-    body = f"enfilade: join-workload/v1\nnetwork: {DOMAIN}\nname: {name}\nspki: {base64.b64encode(spki).decode()}\n".encode()
-    fingerprint = hashlib.sha256(body).hexdigest()[:32]
-    return {"topic": f"request/{fingerprint}", "body": body}, fingerprint
 
 
 @story
@@ -82,7 +71,7 @@ class Fleet(Case):
     def requested(self, count):
         """The requests are deleted afterwards, as if they had expired."""
         names = [f"app-{next(self.numbers)}" for _ in range(count)]
-        items, fingerprints = zip(*map(request_of, names))
+        items, fingerprints = zip(*(many_devices.request_of(DOMAIN, name) for name in names))
         self.ask_all("ItemPut", [{"item": item} for item in items])
         self.write_file(zip(names, fingerprints))
         yield
