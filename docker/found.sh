@@ -66,6 +66,6 @@ store_secret() {
     step "$owner: enfilade secret put unlock-db"
     key=$(od -An -N32 -v -tx1 /dev/urandom | tr -d ' \n')
     printf '%s\n' "$key" | inside workload sh -c 'cd /srv/enfilade/device && rm -f patients.db && /usr/share/enfilade/unlock-db/make-db patients.db'
-    printf '%s\n' "$key" | inside workload sh -c 'sha256sum | cut -d" " -f1 >/srv/enfilade/device/secret.sha256'
-    printf '%s\n' "$key" | quietly inside "$owner" sh -c 'enfilade secret put unlock-db && touch stored'
+    printf %s "$key" | inside workload sh -c 'sha256sum | cut -d" " -f1 >/srv/enfilade/device/secret.sha256'
+    printf %s "$key" | quietly inside "$owner" sh -c 'enfilade secret put unlock-db && touch stored'
 }

@@ -58,7 +58,7 @@ target_sources(agent_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/agent/age
 enf_fuzz(run enf_documents enf_fields PkgConfig::JANSSON)
 target_sources(run_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/run/secret_template.c)
 enf_fuzz(import enf_documents enf_fields)
-foreach(file dialects entries yaml_json)
+foreach(file dialects entries foreign yaml_json)
   target_sources(import_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/commands/secret/import/${file}.c)
 endforeach()
 enf_fuzz(backup_list enf_documents)

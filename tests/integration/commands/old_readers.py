@@ -91,7 +91,7 @@ class Readers(setup_page.Network):
         if re.search(r"(--check|import) /mnt/enfilade", script):
             self["c1"].run(SAVE_DATA, seconds=90)
         if "secret restore shop/backup" in script:
-            self[name].run("echo old | enfilade secret put shop/backup; enfilade secret rm shop/backup --yes")
+            self[name].run("printf old | enfilade secret put shop/backup; enfilade secret rm shop/backup --yes")
         if "--lift-revocation web-1" in script and "bob" in self.answer(name, "network status")["signer"]:
             self["bob"].run("enfilade revoke web-1; enfilade halt network")  # what the thief of a status key has done
         if "backup.key" in script:

@@ -35,7 +35,7 @@ openssl dgst -sha256 -verify tls.pem -signature message.sig message
 enfilade decrypt mail --jwk >mail.jwk
 jose jwe enc --compact --key mail.jwk --input '{"protected": {"enc": "A256GCM"}}' --detached message >message.jwe
 enfilade decrypt mail --in message.jwe | cmp - message
-echo 'what only this image may read' | seal --id "$STATE_ID" --self --in -
+echo 'what only this image may read' | seal --id "$STATE_ID" --self --in /dev/stdin
 enfilade open state
 """
 STATE = "what only this image may read\n"

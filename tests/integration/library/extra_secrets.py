@@ -26,7 +26,7 @@ class ExtraSecrets:
         note = self.w.tmp / f"envelope-{self.ids[name]}.note"
         done = self.w.enfilade("seal", "--operation", "unlock-db", "--policy", self.w.net / "config/policy-db-policy.note", "--id", self.ids[name],
                                "--stage", "gate:1:n1,n2", "--stage", "vault:2:n3,n4,n5", "--stage", "final:1:n6,n7",
-                               "--owner-key", self.w.net / "keys/owner-dba.pem", "--generation", generation, "--in", "-", "--out", note,
+                               "--owner-key", self.w.net / "keys/owner-dba.pem", "--generation", generation, "--in", "/dev/stdin", "--out", note,
                                *(["--payload", self.payloads] if len(secret) > 1000 else []), stdin=secret)
         assert done.code == 0, done.err
         shutil.move(note, self.documents / note.name)

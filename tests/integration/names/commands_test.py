@@ -82,7 +82,7 @@ class Commands(unittest.TestCase):
         self.assertEqual((self.put(name, b"four")["version"], self.get(name)), (6, b"four"))
 
     def test_values_are_kept_byte_for_byte(self):
-        for value in (b"\n\0", b" line\r\n", bytes(range(256)), os.urandom(65536), os.urandom(INLINE_MAX)):
+        for value in (b"\n\0", b" two\r\nlines\r\n", bytes(range(256)), os.urandom(65536), os.urandom(INLINE_MAX)):
             self.put("shop/bytes", value)
             self.assertTrue(self.get("shop/bytes") == value, f"a value of {len(value)} bytes has changed")
         (self.shop.home / "newline").write_bytes(b"\n")

@@ -81,7 +81,7 @@ class Dotenv(unittest.TestCase):
 
     def fields(self, name, data):
         """Returns the variables as `run` reads them from the whole file, which import would store if it did not refuse."""
-        self.owner.run("secret", "put", name, stdin=data)
+        self.owner.run("secret", "put", name, "--from", "/dev/stdin", stdin=data)
         return {key.removeprefix("FIELD_"): value for key, value in self.variables("--env-from", f"FIELD_={name}").items()}
 
     def is_refused(self, data):

@@ -125,7 +125,7 @@ class Import(unittest.TestCase):
                            ("env", f"# note\nPASSWORD={VALUE}\n")):
             (home / f"s.{kind}").write_text(text)
             sops("-e", "-i", "--age", recipient, f"s.{kind}")
-            self.assertIn("`sops -d`", self.owner.run("secret", "import", "sops/", f"s.{kind}", code=2).err)
+            self.assertIn("`sops -d --output-type json FILE`", self.owner.run("secret", "import", "sops/", f"s.{kind}", code=2).err)
             self.assert_values(f"sops-{kind}", sops("-d", f"s.{kind}"), {"password" if kind == "env" else "db/password": VALUE.encode()})
         (home / "lines.env").write_text("KEY=a\\nb #c\n")
         sops("-e", "-i", "--age", recipient, "lines.env")
@@ -355,15 +355,14 @@ class Import(unittest.TestCase):
         terminal.types("sesame\n")
         self.assertEqual((terminal.ends(), self.listed("locked/")), (0, {"a": 1, "b": 1}), terminal.seen)
 
-    def test_put_warns_of_what_an_editor_adds(self):
-        for value, warning in ((b"correct horse\r\n", "ends with a Windows newline"), (b"x\n", "ends with a newline"),
-                               (b"\xef\xbb\xbfx", "begins with a byte order mark"),
-                               (b"x y", None), (b"two\nlines\n", None), (b"\x01\xf0\n", None), (b"x" * 5000 + b"\n", None)):
-            with self.subTest(value=value[:20]):
-                warnings = re.findall("warning: the value .*", self.owner.run("secret", "put", "warned", stdin=value).err)
+    def test_put_warns_of_what_an_editor_adds_to_a_file(self):
+        for value, warning in ((b"correct horse\r\n", "final newline"), (b"\xef\xbb\xbfx", "begins with a byte order mark"),
+                               (b"x y", None), (b"two\nlines\n", None), (b"\x01\xf0\n", None)):
+            with self.subTest(value=value):
+                (self.owner.home / "warned").write_bytes(value)
+                warnings = re.findall("warning: the (?:value|file) .*", self.owner.run("secret", "put", "warned", "--from", "warned").err)
                 self.assertEqual([warning in one for one in warnings], [True] if warning else [])
-        self.owner.run("secret", "put", "warned", stdin=b"correct horse\r\n")
-        self.assertEqual(self.get("warned"), b"correct horse\r\n")
+                self.assertEqual(self.get("warned"), value)
 
     def test_a_refused_name_is_shown_with_its_fault(self):
         for name, fault in (("shop/DB_PASSWORD", "character 6 is 'D'"), ("shop//db", "character 6 is '/'"), ("shop/", "it ends with '/'"),

@@ -137,7 +137,8 @@ class Signing(unittest.TestCase):
 class Dotenv(unittest.TestCase):
     def test_put_names_each_line_with_a_reference(self):
         text = b"DB_USER=shop\nURL=postgres://${DB_USER}@db\n" + b"# a comment\n" * 500 + b"CACHE=$HOME/cache\n"
-        done = put("shop/settings", value=text)
+        (w.home("frank") / "settings.env").write_bytes(text)
+        done = put("shop/settings", "--from", "settings.env")
         self.assertRegex(done.err, r"(?s)line 2 has \$\{\.\.\.\}.*need a change: 503")
         self.assertNotIn("DB_USER", done.err)
         wait_for("shop/settings")

@@ -42,7 +42,9 @@ run() { # MACHINE COMMAND [INPUT]
         on people <<<"$command"
     else
         [[ $command != 'enfilade connect '* || $command == *--no-passphrase* ]] || command+=' --no-passphrase' # they have no terminal
-        on people <<<"echo '${3-open sesame}' | setsid --wait runuser --login $1 --command '$command'"
+        local writer=echo
+        [[ $command != *' secret put '* ]] || writer='printf %s'
+        on people <<<"$writer '${3-open sesame}' | setsid --wait runuser --login $1 --command '$command'"
     fi 2>&1 | tee -a "$work/said"
 }
 

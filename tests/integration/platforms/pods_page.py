@@ -45,7 +45,7 @@ class PodsPageTest(TokenPageTest):
 
     def put(self, name, value):
         (self.machines / "carol/value").write_bytes(value)
-        self.follow([("carol", f"enfilade secret put {name} --policy pods <value")])
+        self.follow([("carol", f"enfilade secret put {name} --policy pods --from value")])
 
     def add_second_cluster(self):
         """Follows the steps that do not need kubectl. A stand-in signs that cluster's tokens, and its pod opens shop/web/db."""

@@ -21,7 +21,7 @@ check_secrets() {
     is_closed shop/db --config workloads/gone/client.yaml
     is_closed shop/db --config workloads/revoked/client.yaml
 
-    ! echo planted | back_then enfilade secret put shop/db --config people/frank/client.yaml >/dev/null 2>&1 ||
+    ! printf planted | back_then enfilade secret put shop/db --config people/frank/client.yaml >/dev/null 2>&1 ||
         fail "the holder who has left can put a value"
 }
 

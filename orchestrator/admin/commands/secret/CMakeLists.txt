@@ -21,6 +21,8 @@ target_sources(enfilade-admin PRIVATE
   sole_readers.c
   token_key.c
   value.c
+  value_check.c
+  weaker.c
   withdraw.c
 )
 add_subdirectory(import)

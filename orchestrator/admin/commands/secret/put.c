@@ -308,7 +308,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct put_command, from, "from", "PATH",
-                "Read the value from this file, or store this directory. `secret get --to` unpacks it."),
+                "Store this file, whatever its bytes are, or this directory, which `secret get --to` unpacks. With "
+                "/dev/stdin, nothing that comes from stdin is refused for its form."),
     OPTION_TEXT(
         struct put_command, random, "random", "BYTES",
         "Store 16 to 4096 random bytes, which are never shown, and do not read stdin. If the secret exists, this "
@@ -343,8 +344,10 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "The value is read from stdin byte for byte, including any final newline. The command warns if a short text ends "
-    "with a newline or begins with a byte order mark. Only white space needs --from. If stdin is a terminal, the "
+    "The value is read from stdin byte for byte. Below 256 KiB, the command refuses white space alone, one line of "
+    "text "
+    "with a final newline unless that is a JSON object or array or KEY=VALUE, and a dotenv text with a newline that "
+    "`secret import` would refuse. --from stores those too. If stdin is a terminal, the "
     "command asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and "
     "returns when they have the new version. Older versions stay readable until you withdraw them. A new version keeps "
     "the policy, operation and weakest template of the previous one, unless you give others. An owner's version moves "
@@ -372,7 +375,7 @@ const struct command command_secret_put = {
     COMMAND_OPTIONS(struct put_command, options),
     .description = description,
     .notes = USER_KEY_HELP,
-    .example = "enfilade secret put shop/db --if-version 4 < password",
+    .example = "printf %s \"$password\" | enfilade secret put shop/db --if-version 4",
     .exit_codes = exit_codes,
     .locks_memory = true,
     .run = run,

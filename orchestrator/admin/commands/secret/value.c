@@ -3,10 +3,9 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/commands/secret/import/dialects.h"
+#include "orchestrator/admin/commands/secret/value_check.h"
 #include "orchestrator/cli/archive.h"
 #include "orchestrator/client/terminal.h"
-#include "orchestrator/fields/fields.h"
 #include "orchestrator/walk/payload_download.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -14,28 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SHORT_MAX 4096u /* longer values are files, which end with a newline on purpose */
 #define TYPED_MAX 1000u /* terminal_secret cuts a line that is a little longer */
 
 _Static_assert(VALUE_INLINE_MAX < SECRET_MAX, "the head shows whether a value is large");
-
-static bool is_space(uint32_t c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-/* Returns false unless it is UTF-8 without control characters, apart from white space. */
-static bool is_text(struct bytes value, bool *ret_is_blank)
-{
-    *ret_is_blank = true;
-    for (struct cursor rest = {value}; rest.left.len > 0;) {
-        uint32_t c = 0;
-        if (cursor_utf8(&rest, &c) != 0 || (c < ' ' && !is_space(c)))
-            return false;
-        *ret_is_blank = *ret_is_blank && (is_space(c) || c == 0xfeff);
-    }
-    return true;
-}
 
 static int read_more(const struct value *v, uint8_t *to, size_t len, size_t *ret_len, struct err *err)
 {
@@ -45,15 +25,14 @@ static int read_more(const struct value *v, uint8_t *to, size_t len, size_t *ret
                    strerror(errno), errno == EISDIR ? "; name it with --from" : "");
 }
 
-/* `echo "$NEW"` prints a newline if the variable is empty. A file is how to store such a value on purpose. */
-static int refuse_blank(const struct value *v, struct err *err)
+static bool is_whole(const struct value *v)
 {
-    bool is_blank = false;
-    if (v->len == SECRET_MAX || !is_text(BYTES(secret_borrow(v->head).p, v->len), &is_blank) || !is_blank)
-        return 0;
-    return err_set(err, ERR_USAGE,
-                   "the value is only white space, so nothing was stored. Check where it comes from. If that is "
-                   "intended, save it in a file, and name that with --from");
+    return v->len < SECRET_MAX && v->archive == NULL;
+}
+
+static struct bytes head_of(const struct value *v)
+{
+    return BYTES(secret_borrow(v->head).p, v->len);
 }
 
 static int prompt(const char *name, struct value *v, struct err *err)
@@ -67,11 +46,14 @@ static int prompt(const char *name, struct value *v, struct err *err)
     v->len = secret_len(v->head);
     if (v->len > TYPED_MAX)
         return err_set(err, ERR_USAGE, "a typed value may have up to %u bytes: pass a longer one on stdin", TYPED_MAX);
-    return refuse_blank(v, err);
+    return value_check_stdin(head_of(v), "--from", err);
 }
 
 static int open_path(const char *path, struct value *v, struct err *err)
 {
+    if (str_equal(path, VALUE_CHECK_UNCHECKED_STDIN))
+        return 0;
+
     struct stat st;
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
         TRY(archive_pack(path, &v->archive, err));
@@ -100,8 +82,8 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
     struct stat st;
     const bool is_file = fstat(ret->fd, &st) == 0 && S_ISREG(st.st_mode);
     ret->is_stream = !is_file && ret->archive == NULL;
-    if (!is_file || path == NULL)
-        TRY(refuse_blank(ret, err));
+    if (path == NULL && is_whole(ret))
+        TRY(value_check_stdin(head_of(ret), "--from", err));
     if (ret->len > VALUE_INLINE_MAX)
         TRY(payload_temporary_file(NULL, &ret->payload, err));
     return 0;
@@ -197,44 +179,14 @@ bool value_rewind(struct value *v)
     return true;
 }
 
-static void warn(const char *what, const char *advice)
-{
-    (void)fprintf(stderr, "enfilade: warning: the value %s, and was stored that way. If that is not intended, %s\n",
-                  what, advice);
-}
-
-static bool is_dotenv(struct bytes text)
-{
-    struct fields all;
-    return fields_init(&all, text, NULL) == 0 && all.kind == FIELD_DOTENV &&
-           fields_next(&all, &(struct field){.line = 0});
-}
-
 void value_warn(const struct value *v)
 {
-    const uint8_t *p = secret_borrow(v->head).p;
-    struct err why = {0};
-    if (is_dotenv(BYTES(p, v->len)) && dialects_check(BYTES(p, v->len), &why) != 0)
-        (void)fprintf(stderr, "enfilade: warning: if you use the fields of this dotenv file: %s\n", why.text);
-
-    if (v->len > SHORT_MAX || v->archive != NULL)
+    if (!is_whole(v))
         return;
 
-    bool is_blank = false;
-    if (!is_text(BYTES(p, v->len), &is_blank) || is_blank)
-        return;
-
-    if (v->len >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
-        warn("begins with a byte order mark", "save it as UTF-8 without one, and put it again");
-
-    if (p[v->len - 1] != '\n')
-        return;
-    size_t line_len = v->len; /* a text of several lines, such as a PEM file, ends with a newline on purpose */
-    while (is_space(p[line_len - 1]))
-        line_len--;
-    if (memchr(p, '\n', line_len) == NULL)
-        warn(p[v->len - 2] == '\r' ? "ends with a Windows newline (CR LF)" : "ends with a newline",
-             "put it again with `printf %s`, or through `tr -d '\\r\\n'`");
+    value_check_warn_of_byte_order_mark(head_of(v));
+    if (v->fd != STDIN_FILENO)
+        value_check_warn_of_file(head_of(v));
 }
 
 void value_close(struct value *v)

@@ -21,8 +21,8 @@ struct value {
     FILE *payload;           /* receives the encrypted value if it does not fit into an envelope; otherwise NULL */
 };
 
-/* Reads the head. path is NULL for stdin. ERR_USAGE if the value is empty, or is only white space and does not come
- * from a named file. ERR_IO, ERR_NOMEM. Call value_close also after an error. */
+/* Reads the head. path is NULL for stdin. ERR_USAGE if the value is empty, or if there is no path and value_check_stdin
+ * refuses it. ERR_IO, ERR_NOMEM. Call value_close also after an error. */
 MUST_CHECK int value_open(const char *name, const char *path, struct value *ret, struct err *err);
 /* Makes a value of `len` random bytes, or letters and digits, in place of value_open. ERR_NOMEM, ERR_INTERNAL. */
 MUST_CHECK int value_generate(size_t len, bool is_printable, struct value *ret, struct err *err);
@@ -34,8 +34,7 @@ MUST_CHECK int value_write(void *arg, struct bytes chunk, struct err *err);
 MUST_CHECK int value_finish(struct value *v, struct err *err);
 /* Prepares the value to be sealed again. Returns false for a large value or a directory, which are not kept. */
 bool value_rewind(struct value *v);
-/* Prints a warning if a short text has bytes that an editor or `echo` has probably added, or if it is a dotenv
- * file that other programs read differently. */
+/* Prints the warnings of value_check.h. */
 void value_warn(const struct value *v);
 void value_close(struct value *v);
 

@@ -2,6 +2,7 @@ target_sources(enfilade-admin PRIVATE
   dialects.c
   entries.c
   env_file.c
+  foreign.c
   import.c
   import_store.c
   yaml_json.c

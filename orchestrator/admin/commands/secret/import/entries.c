@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/commands/secret/import/dialects.h"
+#include "orchestrator/admin/commands/secret/import/foreign.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include "orchestrator/cli/export_format.h"
 #include <ctype.h>
@@ -11,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SOPS_CIPHERTEXT "ENC[AES256_GCM,"
 #define WRAPPED_LEN_MIN 60u /* of the first line of base64 that a program has wrapped */
 #define BASE64_LEN_MIN 27u  /* of 20 bytes, without the padding */
 
@@ -100,18 +100,30 @@ static bool has_unquoted_newline_escape(const struct entry *e)
            memmem(e->raw.p, e->raw.len, "\\n", 2) != NULL;
 }
 
+static int refuse_foreign(const struct collector *c, const struct entry *e, struct bytes value, struct err *err)
+{
+    const char *fault = c->is_export ? NULL : foreign_find_in_value(value);
+    if (fault == NULL)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "%s %s. If that is the real value, leave the entry out, and store it with `enfilade secret put`",
+                   place_of(c, e).text, fault);
+}
+
 static int check_value(const struct collector *c, struct entry *e, struct err *err)
 {
+    if (e->is_base64 && e->kind == FIELD_STRING) /* SOPS encrypts the base64 of a Kubernetes Secret */
+        TRY(refuse_foreign(c, e, BYTES(e->raw.p + 1, e->raw.len - 2), err));
+
     struct secret *value = NULL;
     size_t len = 0;
     int rc = e->is_empty ? 0 : entries_value(e, &value, &len, err);
+    if (rc == 0 && len > 0)
+        rc = refuse_foreign(c, e, BYTES(secret_borrow(value).p, len), err);
 
     if (rc == ERR_TOO_LONG || len > c->rules.value_max)
         rc = err_set(err, ERR_TOO_LONG, "%s has a value of about 256 KiB or more: store that with `secret put`",
                      place_of(c, e).text);
-    else if (rc == 0 && len > 0 && !c->is_export &&
-             bytes_start_with(BYTES(secret_borrow(value).p, len), SOPS_CIPHERTEXT))
-        rc = err_set(err, ERR_CONFIG, "%s is still encrypted: pipe the file through `sops -d`", place_of(c, e).text);
     else if (rc == 0 && has_unquoted_newline_escape(e))
         rc = err_set(err, ERR_CONFIG,
                      "%s has \\n outside quotes: put the value in double quotes if that is a newline, and in single "
@@ -278,7 +290,10 @@ static int collect_vault(struct collector *c, struct fields all, struct err *err
 static int collect_kubernetes_secret(struct collector *c, struct fields all, const char *parent, struct err *err)
 {
     if (!is_of_kind(all, "\"Secret\""))
-        return err_set(err, ERR_CONFIG, "the Kubernetes object at line %zu is not a Secret", all.line);
+        return err_set(err, ERR_CONFIG,
+                       "the Kubernetes object at line %zu is not a Secret. For a SealedSecret or an ExternalSecret, "
+                       "import the output of `kubectl get secret NAME -o json`",
+                       all.line);
 
     for (struct field f; fields_next(&all, &f);) {
         const bool is_base64 = str_equal(f.key, "data");
@@ -313,11 +328,21 @@ static int collect_kubernetes(struct collector *c, struct fields all, struct err
     return 0;
 }
 
+static int refuse_file(const char *fault, struct err *err)
+{
+    return fault != NULL ? err_set(err, ERR_CONFIG, "it %s", fault) : 0;
+}
+
 static int collect_any(struct collector *c, struct fields all, const char **ret_source, struct err *err)
 {
     *ret_source = "file";
     if (all.kind == FIELD_ARRAY)
         return err_set(err, ERR_CONFIG, "it begins with '[', but its entries must be keys with values");
+
+    /* SOPS may have encrypted the keys by which the rest of this function recognises a file. */
+    struct field mac;
+    if (all.kind == FIELD_OBJECT && find(all, "/sops/mac", FIELD_STRING, &mac))
+        TRY(refuse_file(foreign_find_in_value(BYTES(mac.raw.p + 1, mac.raw.len - 2)), err));
 
     if (all.kind == FIELD_OBJECT && has_key(all, "request_id") && has_key(all, "lease_duration")) {
         *ret_source = "vault";
@@ -381,6 +406,7 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
 {
     struct collector c = {.rules = rules, .has_certain_keys = fields_is_json(text)};
     *ret = (struct entries){.format = fields_is_json(text) ? "json" : "dotenv"};
+    TRY(refuse_file(foreign_find_in_file(text), err));
     if (is_yaml(text)) {
         ret->format = "yaml";
         TRY(yaml_json_convert(text, &ret->json, err));

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/secret.h"
 #include "common/base/word_list.h"
+#include "orchestrator/admin/commands/secret/import/foreign.h"
 #include <stdio.h>
 #include <string.h>
 #include <yaml.h>
@@ -79,9 +80,17 @@ static const char *fault_of(const struct writer *w, const yaml_event_t *e, bool 
         return "begins a second YAML document: import each one by itself";
     if (w->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return "is neither KEY=VALUE nor `key: value`";
+
+    /* The advice to quote it would be wrong for Ansible's !vault. */
+    const bool has_tagged_text = e->type == YAML_SCALAR_EVENT && !is_known_tag(e->data.scalar.tag);
+    const char *foreign =
+        has_tagged_text ? foreign_find_in_value(BYTES(e->data.scalar.value, e->data.scalar.length)) : NULL;
+    if (foreign != NULL)
+        return foreign;
+
     if (has_marker(e))
         return "has a YAML tag, anchor or alias: put a value that begins with !, & or * in quotes. If the file "
-               "uses aliases, write out what they stand for";
+               "uses tags or aliases, write out what they stand for";
     if (is_key && e->type != YAML_SCALAR_EVENT)
         return "has a key that is not text: put a value that begins with { or [ in quotes";
     if (w->levels[w->depth].has_braces && e->type == YAML_SCALAR_EVENT && is_null(e) && e->data.scalar.length == 0)

@@ -13,6 +13,7 @@
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/commands/secret/seal/self_measure.h"
 #include "orchestrator/admin/commands/secret/seal/stage_options.h"
+#include "orchestrator/admin/commands/secret/value_check.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -28,7 +29,8 @@
 
 struct work { /* files of one sealing */
     int in;
-    bool begun; /* there is a secret */
+    bool begun;      /* there is a secret */
+    bool is_checked; /* with `--in -` */
     FILE *payload;
     char made[PATH_MAX]; /* the payload's path, once there is a file of ours */
     char id[2 * ENVELOPE_ID_LEN + 1];
@@ -47,6 +49,8 @@ static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct er
                        strerror(errno));
     if (!w->begun && len == 0) /* whoever opened it would go on with nothing */
         return err_set(err, ERR_USAGE, "--in: it is empty: there is no secret to seal");
+    if (!w->begun && w->is_checked && len < secret_len(room))
+        TRY(value_check_stdin(BYTES(secret_borrow(room).p, len), "--in", err));
 
     w->begun = true;
     *ret_len = len;
@@ -184,7 +188,9 @@ static int take_pins(const struct given *g, const struct loader *shelf, struct s
 
 static int open_files(const struct given *g, const struct seal_order *o, struct work *w, struct err *err)
 {
-    w->in = str_equal(g->in, "-") ? STDIN_FILENO : open(g->in, O_RDONLY | O_CLOEXEC);
+    w->is_checked = str_equal(g->in, "-");
+    const bool is_stdin = w->is_checked || str_equal(g->in, VALUE_CHECK_UNCHECKED_STDIN);
+    w->in = is_stdin ? STDIN_FILENO : open(g->in, O_RDONLY | O_CLOEXEC);
     if (w->in < 0)
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", g->in, strerror(errno));
     if (g->payload == NULL)
@@ -357,7 +363,9 @@ static const struct command_option options[] = {
                 "template that has a stage NAME, with the template's NEED if that is higher. TEMPLATE/NAME applies to "
                 "one template only."),
     OPTION_TEXT(struct given, owner_key, "owner-key", "KEY", "The key of an owner that the policy names."),
-    OPTION_TEXT(struct given, in, "in", "FILE|-", "The secret."),
+    OPTION_TEXT(
+        struct given, in, "in", "FILE|-",
+        "The secret. With -, one below 64 KiB is checked like the stdin of `secret put`. /dev/stdin takes any bytes."),
     OPTION_FLAG(struct given, self, "self",
                 "Inside a workload: only its own measurement can open the secret, even if the policy allows others."),
     OPTION_LIST(struct given, pcrs, "pcr", "N",
