@@ -182,6 +182,21 @@ class Jumps(unittest.TestCase):
                 self.assert_all_serve()
         self.assert_restorable("shop/short")
 
+    def test_a_restore_succeeds_as_soon_as_secrets_open_again(self):
+        """For a moment after a jump, the nodes still remember that their mirrors' clocks were wrong."""
+        w = self.w
+        for attempt in range(4):
+            name = f"shop/soon-{attempt}"
+            self.remove(name)
+            w.set_wrong(SERVERS, 31 * DAY)
+            w.jump(20)  # the nodes ask each other how they are
+            self.status()
+            w.wrong_s.clear()
+            w.jump(0)
+            self.assert_opens()
+            self.assert_restorable(name)
+            self.assert_all_serve()
+
     def test_messages_name_the_host_whose_clock_is_wrong(self):
         w = self.w
         w.set_wrong(["n2"], 31 * DAY)

@@ -1,8 +1,12 @@
 /* closed: lets the survey examine one envelope. */
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "common/base/cleanup.h"
+#include "common/base/clock.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+
+#define REPORTS_MS 4000u /* a node tests itself once a second, and asks a mirror that has a fault as often */
+#define PAUSE_MS 250u
 
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret)
 {
@@ -33,6 +37,34 @@ void closed_release_survey(struct survey *s)
 {
     survey_nodes_done(s);
     arena_done(&s->memory);
+}
+
+/* A node goes on reporting its mirrors' faults for a moment after they have ended, as when the clocks were corrected.
+ * It releases shares already, because a release tries every mirror that is connected. */
+static bool may_rest_on_old_reports(const struct survey *s)
+{
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        const bool seems_hindered = n->state != SURVEY_SERVING || s->impact[i].have < n->mirrors_needed;
+        if (seems_hindered && n->status != NULL && n->mirrors_needed > 0 && n->mirrors_connected >= n->mirrors_needed)
+            return true;
+    }
+    return false;
+}
+
+int closed_survey_and_check(struct survey *s, struct document *envelope, struct closed *ret, struct err *err)
+{
+    const uint64_t until_ms = clock_system_monotonic_ms() + REPORTS_MS;
+    for (;;) {
+        TRY(survey_nodes_take_brief(s, err));
+        closed_check(s, envelope, ret);
+
+        const bool is_doubtful = ret->now.margin < 0 && !ret->is_lasting && may_rest_on_old_reports(s);
+        if (!is_doubtful || !clock_pause_before(until_ms, PAUSE_MS))
+            return 0;
+        closed_release_survey(s);
+        *s = (struct survey){.remote = s->remote};
+    }
 }
 
 static bool has_same_members(const struct envelope_stage *a, const struct envelope_stage *b)
@@ -67,9 +99,8 @@ int closed_check_next(struct remote *r, struct document *current, struct documen
                       bool *ret_is_outage, struct err *err)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
-    TRY(survey_nodes_take_brief(&survey, err));
+    TRY(closed_survey_and_check(&survey, next, ret, err));
 
-    closed_check(&survey, next, ret);
     *ret_is_outage = false;
     if (ret->why[0] == '\0' || current == NULL)
         return 0;

@@ -13,6 +13,10 @@ struct closed {
 
 /* The survey's nodes must have been taken. */
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret);
+/* Takes a brief survey, of which only `remote` is set, and calls closed_check. It repeats that for a few seconds if the
+ * version may be closed only by faults that have just ended. Errors: those of survey_nodes_take_brief. */
+MUST_CHECK int closed_survey_and_check(struct survey *s, struct document *envelope, struct closed *ret,
+                                       struct err *err);
 void closed_release_survey(struct survey *s);
 
 /* Returns true if no failure of nodes can close one of these versions and not the other. That is so for the usual new

@@ -187,12 +187,11 @@ static void count_tolerance(struct put *p, const struct impact_node *surveyed)
 static void ask_whether_it_opens(struct put *p)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
-    if (survey_nodes_take_brief(&survey, &(struct err){0}) != 0)
+    if (closed_survey_and_check(&survey, p->envelope, &p->closed, &(struct err){0}) != 0)
         return;
 
     if (hash_equal(survey.roster->hash, p->plan.roster->hash))
         count_tolerance(p, survey.impact);
-    closed_check(&survey, p->envelope, &p->closed);
     if (p->closed.now.margin < p->tolerance.nodes.margin)
         p->tolerance.nodes = p->closed.now;
 }
