@@ -4,4 +4,5 @@ target_sources(enf_admin PRIVATE
   versions_incomplete.c
   versions_layouts.c
   versions_lists.c
+  versions_rules.c
 )

@@ -99,7 +99,7 @@ class Members(unittest.TestCase):
 
         stages = [f"--stage={s['name']}:{s['need']}:{','.join(s['members'])}" for s in self.json("heidi", "secret", "show", "shop/renewed")["stages"]]
         w.on("heidi", "seal", "--replaces", note, "--operation", self.current("shop/renewed")["operation"], "--policy", "frank", *stages,
-             "--in", "-", "--out", "sealed.note", stdin=b"sealed")
+             "--in", "-", "--earlier", "keep", "--out", "sealed.note", stdin=b"sealed")
         w.on("heidi", "network", "publish", "sealed.note")
         self.assertEqual(w.get("shop/renewed"), "sealed")
 

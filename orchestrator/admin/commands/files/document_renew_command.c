@@ -14,12 +14,13 @@
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions_rules.h"
 #include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
 
 struct arguments {
-    const char *file, *network, *out, *config, *expires;
+    const char *file, *network, *out, *config, *expires, *earlier;
     struct cli_list keys, names;
     uint64_t span_ms;
     bool is_offline, allows_outage;
@@ -78,6 +79,8 @@ static int default_out(const struct arguments *g, const struct document *d, char
 static int publish_next(const struct arguments *g, struct loader *l, struct bytes note, const char *out,
                         struct err *err)
 {
+    if (g->earlier == NULL)
+        TRY(versions_rules_check_notes(l->remote, &note, 1, err));
     TRY(publication_send(
         l, &(struct publication_note){note, g->file}, 1,
         &(struct publication_options){.check = own_removal_check_notes, .allows_outage = g->allows_outage}, err));
@@ -329,6 +332,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (!names_network && !names_file)
         return cli_usage("document renew: give one file and --key, or only --network");
 
+    if (g->earlier != NULL && !str_equal(g->earlier, "keep"))
+        return cli_usage("document renew: --earlier takes only keep; use `enfilade secret withdraw` afterwards");
+
     g->file = operands.at[0];
     if (g->expires != NULL)
         TRY(lifetimes_parse(g->expires, &g->span_ms, err));
@@ -347,6 +353,9 @@ static const struct command_option options[] = {
                 "The name of each key, in the same order, unless the root document has their names."),
     OPTION_TEXT(struct arguments, expires, "expires", "SPAN",
                 "The new lifetime, such as 90d or never. Default: the same as before."),
+    OPTION_TEXT(
+        struct arguments, earlier, "earlier", "keep",
+        "Shorten the lifetime of a secret's current version, although earlier versions then stay open for longer."),
     OPTION_TEXT(struct arguments, out, "out", "FILE",
                 "Default: FILE itself, once all signatures are present. A root goes to root-VERSION.note next to FILE, "
                 "because configurations pin the first one. With --out, a partly signed note is written too, and the "

@@ -11,9 +11,8 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
-#include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/admin/versions/versions_rules.h"
 #include "orchestrator/client/path.h"
-#include <inttypes.h>
 #include <stdlib.h>
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
@@ -188,43 +187,10 @@ static int publish_files(struct publication *p, const char *const *files, size_t
 
 /* ---- through the nodes */
 
-static int compare_rules(const struct envelope *was, const struct envelope *is, struct err *err)
-{
-    const bool has_same_rules = str_equal(was->policy_name, is->policy_name) &&
-                                str_equal(was->operation, is->operation) &&
-                                str_equal(was->sharings->template, is->sharings->template);
-    if (has_same_rules || was->generation >= is->generation)
-        return 0;
-
-    return err_set(
-        err, ERR_USAGE,
-        "nothing was published, because this gives '%s' other rules than version %" PRIu64 " has, under "
-        "policy %s. The earlier versions would stay open under their rules, which --earlier keep accepts. To "
-        "close them afterwards, an owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
-        is->secret_name, was->generation, was->policy_name, is->secret_name, is->generation);
-}
-
-/* `seal` has asked this unless it was offline. Nobody asks for an earlier version of a secret without a name. */
-static int check_earlier(struct remote *r, struct bytes note, struct err *err)
-{
-    struct document_claim claim;
-    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE || claim.version == 1)
-        return 0;
-
-    CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    TRY(document_parse_note(note, "an envelope", &d, err));
-    if (d->envelope.secret_name[0] == '\0')
-        return 0;
-
-    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
-    TRY(remote_secret_get_latest(r, d->envelope.owner, d->envelope.id, &held, NULL, err));
-    return held.current != NULL ? compare_rules(&held.current->envelope, &d->envelope, err) : 0;
-}
-
+/* `seal` has made the first check unless it was offline. */
 static int check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage, struct err *err)
 {
-    for (size_t i = 0; i < count; i++)
-        TRY(check_earlier(r, notes[i], err));
+    TRY(versions_rules_check_notes(r, notes, count, err));
     return own_removal_check_notes(r, notes, count, allows_outage, err);
 }
 
@@ -269,7 +235,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
                 "Publish even if that closes a secret or breaks a quorum, or if a pending change removes your key."),
     OPTION_TEXT(struct arguments, earlier, "earlier", "keep",
-                "Let an envelope give a secret another policy, operation or weakest template. The earlier versions "
+                "Let an envelope give a secret another policy, operation or weakest template, or an earlier end. The "
+                "earlier versions "
                 "stay open under their own rules."),
     OPTION_TEXT(struct arguments, key, "key", "KEY", "With a connected configuration: another key to log in with."),
     OPTION_CONFIG(struct arguments, config),

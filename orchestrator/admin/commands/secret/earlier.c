@@ -4,6 +4,7 @@
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
+#include "orchestrator/admin/versions/versions_rules.h"
 #include <inttypes.h>
 
 bool earlier_is_withdrawn(const char *option)
@@ -11,18 +12,19 @@ bool earlier_is_withdrawn(const char *option)
     return option != NULL && str_equal(option, "withdraw");
 }
 
-static bool has_other_rules(const struct remote *r, const struct named *n, const struct document *current,
-                            struct put_choices c)
+/* Returns a set of versions_difference. */
+static unsigned find_differences(const struct remote *r, const struct named *n, const struct document *current,
+                                 struct put_choices c)
 {
     if (current == NULL)
-        return false;
+        return 0;
 
     /* The owners have agreed to the move to the fitted policy, which admits the same workloads. */
     const struct envelope *e = &current->envelope;
     const char *fitted = c.policy != NULL ? put_policy_successor(r, n, e->policy_name) : NULL;
     if (fitted != NULL && str_equal(fitted, c.policy))
         c.policy = NULL;
-    return put_plan_check_kept(&c, e, NULL) != 0;
+    return versions_rules_compare(current, (struct versions_rules){c.policy, c.operation, c.weakest, c.end_ms});
 }
 
 /* The nodes refuse such a version from a writer, whatever happens to the earlier ones. */
@@ -45,21 +47,24 @@ int earlier_check(const struct remote *r, const struct named *n, const struct do
                        "give --earlier keep",
                        n->name);
 
-    if (c->earlier != NULL || !has_other_rules(r, n, current, *c))
+    const unsigned differences = find_differences(r, n, current, *c);
+    if (c->earlier != NULL || differences == 0)
         return 0;
     if (is_writer && is_beyond_writer(&current->envelope, *c))
         return 0;
     return err_set(err, ERR_USAGE,
-                   "this gives '%s' other rules than version %" PRIu64 " has, under policy %s. Add --earlier keep if "
+                   "this gives '%s' other rules than version %" PRIu64 ", which has %.200s. Add --earlier keep if "
                    "the earlier versions must stay open under their rules, as a key for data must. To close them, as "
                    "for a password, %s --earlier withdraw",
-                   n->name, current->version, current->envelope.policy_name, is_writer ? "an owner adds" : "add");
+                   n->name, current->version, versions_rules_describe(current, differences).text,
+                   is_writer ? "an owner adds" : "add");
 }
 
 static bool must_open(const struct remote *r, const struct named *n, const struct document *current,
                       const struct put_choices *c)
 {
-    return (current != NULL && earlier_is_withdrawn(c->earlier)) || has_other_rules(r, n, current, *c);
+    const bool has_other_readers = (find_differences(r, n, current, *c) & ~VERSIONS_LATER_END) != 0;
+    return (current != NULL && earlier_is_withdrawn(c->earlier)) || has_other_readers;
 }
 
 int earlier_check_opens(struct remote *r, const struct named *n, struct document *current, const struct put_choices *c,
@@ -109,6 +114,7 @@ int earlier_check_note(struct remote *r, const char *option, bool allows_outage,
                                   .operation = e->operation,
                                   .weakest = e->sharings[0].template,
                                   .earlier = option,
+                                  .end_ms = versions_rules_of(*ret).end_ms,
                                   .allows_outage = allows_outage};
     TRY(named_own(r, e->secret_name, &n, err));
     TRY(remote_secret_get_latest(r, e->owner, e->id, &held, NULL, err));

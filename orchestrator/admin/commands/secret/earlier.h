@@ -12,7 +12,8 @@
 #define EARLIER_ROW(type, member) \
     OPTION_TEXT(type, member, "earlier", "keep|withdraw", "Whether the earlier versions stay open under their own " \
                 "rules, as a key for data must, or are withdrawn, as for a password. It is required if the secret " \
-                "gets another policy, operation or weakest template, except by the move to its fitted policy.")
+                "gets another policy, operation or weakest template, except by the move to its fitted policy. It " \
+                "is also required if the secret gets an end date, or an earlier one.")
 /* clang-format on */
 
 bool earlier_is_withdrawn(const char *option); /* the value of --earlier, or NULL */

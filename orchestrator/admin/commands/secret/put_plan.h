@@ -11,6 +11,7 @@
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
     const char *policy, *operation, *weakest;
     const char *earlier;               /* see earlier.h; it is never inherited */
+    uint64_t end_ms;                   /* for earlier_check; it is never inherited either, and 0 keeps the date */
     bool is_for_new_secrets;           /* the plan ignores any previous version, and `held` is empty */
     const struct token_key *token_key; /* NULL: the version is a value */
     bool allows_outage;

@@ -82,6 +82,9 @@ int put_version_check_rules(struct put *p, struct err *err)
 
     if (p->plan.unclear.code != 0)
         return err_set(err, p->plan.unclear.code, "%s", p->plan.unclear.text);
+
+    if (p->lifetime_ms != 0)
+        p->choices.end_ms = lifetime_end_ms(cli_now_s_ms(), p->lifetime_ms);
     return earlier_check(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, err);
 }
 

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/versions/versions_rules.h"
 #include "orchestrator/cli/transfer_progress.h"
 #include "orchestrator/documents/secret_version.h"
 #include "orchestrator/walk/payload_download.h"
@@ -231,6 +232,18 @@ static int check_signer(const struct making *m, struct err *err)
     return own_removal_check_name(r, old->envelope.owner, old->envelope.secret_name, m->terms->allows_outage, err);
 }
 
+/* The old version would open the same value after the new end date. `network publish` checks what this does not send.
+ */
+static int check_end(const struct making *m, struct err *err)
+{
+    const struct next_generation_options *terms = m->terms;
+    const struct document *old = m->world.envelope;
+    if (terms->span_ms == 0 || !terms->publishes || terms->keeps_earlier || old->envelope.secret_name[0] == '\0')
+        return 0;
+    return versions_rules_check_next(old, (struct versions_rules){.end_ms = lifetime_end_ms(now_ms(), terms->span_ms)},
+                                     err);
+}
+
 /* `secret put` may number a new value at any time, also before this generation is published. Any free number is safe,
  * because the new envelope names its origin. */
 static int reserve_generation(struct making *m, struct err *err)
@@ -370,6 +383,7 @@ static int make(struct making *m, struct bytes note, struct err *err)
     if (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run)
         return 0;
 
+    TRY(check_end(m, err));
     TRY(check_signer(m, err));
     TRY(check_members(m, err));
     const struct payload_download from = {m->e->config, m->e->depot, m->e->loop, &m->e->until_ms,

@@ -18,7 +18,7 @@ struct next_generation_options {
     uint64_t span_ms; /* 0 keeps the old expiry */
     bool all;         /* also reseal if no member changes */
     bool fits;        /* a version under an old policy moves to the fitted one */
-    bool dry_run, allows_outage;
+    bool dry_run, allows_outage, keeps_earlier;
     bool publishes; /* sends a new envelope to the nodes, unless the owner must act first */
     bool is_newest; /* trust that the input is the newest: ask a server only before opening it */
 };

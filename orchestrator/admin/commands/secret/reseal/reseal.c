@@ -29,7 +29,7 @@ static const char *const outcomes[] = {[NEXT_GENERATION_UNCHANGED] = "unchanged"
                                        [NEXT_GENERATION_CREATED] = "resealed"};
 
 struct batch {
-    const char *config, *owner_key, *expires;
+    const char *config, *owner_key, *expires, *earlier;
     struct operands inputs;
     struct cli_list replace, drop;
     bool json, is_newest;
@@ -168,6 +168,9 @@ static int prepare(struct batch *b, struct err *err)
 
     if (b->expires != NULL)
         TRY(lifetimes_parse(b->expires, &b->terms.span_ms, err));
+    if (b->earlier != NULL && !str_equal(b->earlier, "keep"))
+        return err_set(err, ERR_USAGE, "--earlier takes only keep here; use `enfilade secret withdraw` afterwards");
+    b->terms.keeps_earlier = b->earlier != NULL;
 
     TRY(user_key_open(b->owner_key, &b->owner, err));
     b->terms.owner = &b->owner;
@@ -349,6 +352,9 @@ static const struct command_option options[] = {
                 "server about unchanged ones. Use this for thousands of envelopes."),
     OPTION_TEXT(struct batch, expires, "expires", "SPAN",
                 "How long the new envelopes can be opened (default: until the old ones expire)."),
+    OPTION_TEXT(struct batch, earlier, "earlier", "keep",
+                "With --publish, let --expires give a named secret an end date, or an earlier one. The old version has "
+                "the same value, and stays open until you withdraw it."),
     OPTION_FLAG(struct batch, terms.dry_run, "dry-run",
                 "Print what would change, without opening or writing anything."),
     NAMED_OUTAGE_ROW(struct batch, terms.allows_outage),
