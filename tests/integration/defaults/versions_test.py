@@ -96,6 +96,90 @@ class Versions(unittest.TestCase):
         w.on(*command, "--earlier", "withdraw", stdin=b"new")
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), (None, "new"))
 
+    def seal_command(self, stored, *target):
+        stages = [f"--stage={stage['name']}:{stage['need']}:{','.join(stage['members'])}" for stage in stored["stages"]]
+        return ["seal", *target, "--operation", "open", "--policy", stored["policy"], "--in", "-", *stages]
+
+    def outlasting(self, name):
+        """Returns the versions that open now, and for longer than the current one."""
+        rows = self.history(name)["versions"]
+        end = next(row["expires"] for row in rows if row["state"] == "current")
+        return [row["version"] for row in rows if row["expires"] > end and self.opens("web-1", name, "--version", row["version"])]
+
+    def test_no_earlier_version_outlasts_an_end_date_unasked(self):
+        w, name = self.w, "shop/ending"
+        w.put("frank", name, "same", "--policy", "frank")
+        for span in ("30d", "1d"):
+            refused = w.put("frank", name, "same", "--expires", span, code=None)
+            self.assertEqual((self.outlasting(name), refused.code), ([], 2))
+            w.put("frank", name, "same", "--expires", span, *re.search(r"--earlier withdraw", refused.err)[0].split())
+            self.assertEqual([row["state"] for row in self.history(name)["versions"]], ["current"])
+
+        w.put("ci", name, "rotated", "--expires", "1d")
+        w.put("ci", name, "rotated", "--expires", "1h", code=2)
+        self.assertNotIn("expires", w.put("frank", name, "endless").out)
+
+    def test_every_command_that_sets_an_end_date_asks(self):
+        w = self.w
+        key = next(w.home("frank").rglob("key.pem"))
+
+        def note_of(stored):
+            w.on("frank", "recover", "export", stored["envelope"], code=None)
+            return next((w.home("frank") / stored["envelope"]).glob(f"{stored['envelope']}-*.note"))
+
+        def sealed_offline(stored):
+            w.on("frank", *self.seal_command(stored, "--replaces", note_of(stored)), "--offline", "--out", "dated.note", stdin=b"new")
+            return "frank", "network", "publish", "dated.note"
+
+        def resealed(stored):
+            return "web-1", "reseal", "--owner-key", key, "--out", "resealed", "--all", "--publish", "--expires", "1d", note_of(stored)
+
+        def renewed(stored):
+            w.put("frank", stored["name"], "second")
+            return "frank", "document", "renew", f"envelope-{stored['envelope']}", "--expires", "1d"
+
+        for way, command_for in {"import": lambda _: ("frank", "secret", "import", "shop/by", "--replace", "--expires", "1d"),
+                                 "seal": lambda stored: ("frank", *self.seal_command(stored, "--replaces", note_of(stored))),
+                                 "publish": sealed_offline, "reseal": resealed, "renew": renewed}.items():
+            with self.subTest(way):
+                name = f"shop/by/{way}"
+                command = command_for(json.loads(w.put("frank", name, "first", "--policy", "frank", "--json").out))
+                refused = w.on(*command, stdin=b"IMPORT=new", code=None)
+                self.assertEqual((self.outlasting(name), refused.code), ([], 2), refused.err)
+
+                self.assertIn("--earlier keep", refused.err + refused.out)
+                w.on(*command, "--earlier", "keep", stdin=b"IMPORT=new")
+                self.assertEqual(self.outlasting(name), [1])
+
+    def weaker(self, name):
+        shown = json.loads(self.w.on("frank", "secret", "show", name, "--json").out)
+        return [(row["versions"], row["differences"], row["workloads"]) for row in shown.get("weaker_versions", [])]
+
+    def test_show_names_each_weaker_version_that_opens(self):
+        w, name = self.w, "shop/shown"
+        for value in ("first", "second"):
+            w.put("frank", name, value, "--policy", "frank")
+        self.assertEqual(self.weaker(name), [])
+
+        self.move("frank", name, "third", "--policy", "staging")
+        self.move("frank", name, "fourth", "--expires", "1d")
+        self.assertEqual((self.opens("web-1", name), self.opens("web-1", name, "--version", 1)), (None, "first"))
+        self.assertEqual(self.weaker(name), [([3], ["expires"], ["stage-1"]), ([2, 1], ["policy", "expires"], ["web-1"])])
+        text = w.on("frank", "secret", "show", name).out
+        self.assertRegex(text, r"Versions 2, 1 still open, with policy frank.*\n.*\n  web-1\n")
+
+        w.on("frank", *re.search("`enfilade (secret withdraw .*?)`", text)[1].split())
+        self.assertEqual((self.weaker(name), self.opens("web-1", name, "--version", 1)), ([], None))
+
+    def test_show_names_a_later_version_but_no_stricter_one(self):
+        w, name = self.w, "shop/stricter"
+        w.put("frank", name, "first", "--policy", "tiers", "--weakest", "guarded")
+        self.move("frank", name, "second", "--weakest", "routine")
+        self.assertEqual(self.weaker(name), [])
+
+        w.on("frank", "secret", "rollback", name, 1)
+        self.assertEqual([row[:2] for row in self.weaker(name)], [([2], ["weakest"])])
+
     def test_if_absent_fails_for_a_secret_with_other_rules(self):
         self.w.put("frank", "shop/present", "old", "--policy", "frank")
         self.w.put("frank", "shop/present", "new", "--if-absent", "--policy", "staging", code=3)
@@ -164,11 +248,13 @@ class Versions(unittest.TestCase):
 
     def test_z_an_adoption_with_other_rules(self):
         """It runs last, because Heidi leaves."""
-        w, name = self.w, "shop/adopted"
+        w, name, dated = self.w, "shop/adopted", "shop/adopted-date"
+        w.put("frank", dated, "old", "--policy", "frank")
         w.put("frank", name, "old", "--policy", "frank")
         w.plan_removal("heidi")
         self.move("heidi", name, "new", "--policy", "staging", "--expires", "1h", "--allow-outage")
         end = self.history(name)["versions"][0]["expires"]
+        self.move("heidi", dated, "new", "--expires", "1h", "--allow-outage")
         w.sign("alice", "bob", is_forced=True)
         w.settle()
 
@@ -177,6 +263,11 @@ class Versions(unittest.TestCase):
         w.on("frank", "secret", "restore", name, "--adopt", 2, "--earlier", "withdraw")
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), (None, "new"))
         self.assertEqual(self.history(name)["versions"][0]["expires"], end)
+
+        w.on("frank", "secret", "restore", dated, "--adopt", 2, code=None)
+        self.assertEqual(self.outlasting(dated), [])
+        w.on("frank", "secret", "restore", dated, "--adopt", 2, "--earlier", "keep")
+        self.assertEqual(self.outlasting(dated), [1])
 
 
 class Files(unittest.TestCase):

@@ -120,7 +120,9 @@ const struct command command_secret_history = {
 
 static const char show_description[] =
     "Prints the workloads and builds that can open the current version, how many people could read it without a "
-    "workload, the nodes that hold its shares, and the failures that it tolerates. Then it lists the versions. The "
+    "workload, the nodes that hold its shares, and the failures that it tolerates. It describes each other version "
+    "that still opens and can be weaker: by its policy, operation or weakest template, by a later end, or by the "
+    "checks of the hosts. Then it lists the versions. The "
     "failures are counted as by `enfilade network status`, from the nodes that "
     "serve now. The rest comes from the signed documents. Workloads are compared by their names and by whether they "
     "have a TPM, but not by their measurements.\n"
@@ -128,7 +130,9 @@ static const char show_description[] =
     "The JSON has the keys of `secret history`, and version, policy, stages, tolerated_failures, critical_regions, "
     "critical_operators, workloads (the first 4,096), workload_count, workloads_complete, admits_unenrolled, builds "
     "and groups. `groups` has the arrays read, read_later, destroy and halt, each with up to 32 groups of `people` and "
-    "their `way`. If no workload can open the secret now, `closed` has the reason.";
+    "their `way`. If no workload can open the secret now, `closed` has the reason. All that is about the current "
+    "version. Each entry of `weaker_versions` has `versions`, their `differences` (policy, operation, weakest, expires "
+    "or checks), and their own policy, workloads and groups.";
 
 static const struct command_option show_options[] = {
     OPTION_FLAG(struct listing, is_full, "full",

@@ -115,7 +115,7 @@ static int write_access(const struct listing *l, struct json *j, struct buf *out
 {
     if (!l->shows_access || l->secret.current == NULL)
         return 0;
-    return show_write(l->remote, l->secret.current, l->is_full, j, out, err);
+    return show_write(l->remote, &l->secret, l->is_full, j, out, err);
 }
 
 int listing_write_json(const struct listing *l, struct buf *out, struct err *err)

@@ -140,6 +140,19 @@ static unsigned least_approvals(const struct policy *p)
     return least;
 }
 
+static unsigned demanded_approvals(const struct survey *s, const struct document *envelope, const struct policy *p)
+{
+    return is_protected(&(struct question){s, envelope, p, CHECK_APPROVALS}) ? least_approvals(p) : 0;
+}
+
+bool protection_is_weaker(const struct survey *s, const struct document *envelope, const struct policy *p,
+                          const struct document *other, const struct policy *other_policy)
+{
+    const bool lacks_tpm = !is_protected(&(struct question){s, envelope, p, CHECK_TPM}) &&
+                           is_protected(&(struct question){s, other, other_policy, CHECK_TPM});
+    return lacks_tpm || demanded_approvals(s, envelope, p) < demanded_approvals(s, other, other_policy);
+}
+
 /* ---- text */
 
 static void write_tpms(const struct question *q, struct buf *out)

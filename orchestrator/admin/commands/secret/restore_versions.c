@@ -1,10 +1,10 @@
 /* restore_versions: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
-#include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
+#include "orchestrator/admin/commands/secret/weaker.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
@@ -100,26 +100,6 @@ static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
     return write_result(j, &closed, out, err);
 }
 
-static void ignore_difference(void *, [[maybe_unused]] bool is_weaker, [[maybe_unused]] struct bytes sentence)
-{
-}
-
-/* It is true unless the comparison proves that `policy` admits nothing more than `other`. */
-static bool can_be_weaker(const struct shelf *shelf, const char *policy, const char *other)
-{
-    const struct document *is = shelf_policy_in_force(shelf, bytes_str(policy));
-    const struct document *was = shelf_policy_in_force(shelf, bytes_str(other));
-    if (is == NULL || was == NULL)
-        return true;
-
-    /* The comparison would call another name a difference of unknown effect. */
-    struct document renamed = *is;
-    WORDS_COPY(renamed.name, was->name);
-    WORDS_COPY(renamed.policy.name, was->name);
-    bool is_weaker = true;
-    return diff_each(was, &renamed, true, ignore_difference, NULL, &is_weaker, NULL) != 0 || is_weaker;
-}
-
 static void warn_of_other_policy(const struct edit_job *j)
 {
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
@@ -132,7 +112,7 @@ static void warn_of_other_policy(const struct edit_job *j)
         warnings_add("version %" PRIu64 " of %s is under the old policy %s, which can be weaker than policy %s. To "
                      "move it there, an owner runs `enfilade secret put %s` (manual: Fit a policy to the network)",
                      current->version, j->edit.name, policy, fitted, j->edit.name);
-    else if (!str_equal(policy, newest) && can_be_weaker(j->remote->shelf, policy, newest))
+    else if (!str_equal(policy, newest) && weaker_policy_can_be(j->remote->shelf, policy, newest))
         warnings_add("version %" PRIu64
                      " of %s is under policy %s, which can be weaker than policy %s of a later version. To move it "
                      "there, an owner runs `enfilade secret put %s --policy %s --earlier keep`",

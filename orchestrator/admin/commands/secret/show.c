@@ -1,6 +1,7 @@
 /* show: writes the members of a secret, the workloads that can open it, and the groups of people who could. */
 #include "orchestrator/admin/commands/secret/show.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/secret_name.h"
 #include "common/factors/evidence.h"
@@ -11,14 +12,17 @@
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/protection.h"
+#include "orchestrator/admin/commands/secret/weaker.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/admin/versions/versions_rules.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <stdio.h>
 
 #define WORKLOADS_LISTED 4096u /* in JSON */
 #define BUILDS_MAX 16u
+#define NUMBERS_LISTED 20u /* of weaker versions, in one line of text */
 
 struct showing {
     const struct document *envelope, *roster, *policy;
@@ -312,6 +316,23 @@ static void write_group_json(const struct access_group *g, const struct access_w
     json_close(j, '}');
 }
 
+static void write_access_json(const struct showing *s, struct json *j)
+{
+    write_workloads_json(s, j);
+    protection_write_json(s->survey, s->envelope, s->access.policy, j);
+
+    json_open(j, "groups", '{');
+    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
+        json_open(j, access_ways_effect_name(effect), '[');
+        if (effect == ACCESS_READS && s->unnamed != NULL)
+            write_group_json(NULL, s->unnamed, j);
+        for (size_t i = 0; i < s->groups[effect].count; i++)
+            write_group_json(&s->groups[effect].at[i].group, s->groups[effect].at[i].way, j);
+        json_close(j, ']');
+    }
+    json_close(j, '}');
+}
+
 static void write_json(const struct showing *s, struct json *j)
 {
     json_number(j, "version", s->envelope->version);
@@ -326,19 +347,7 @@ static void write_json(const struct showing *s, struct json *j)
 
     show_write_stages(&s->envelope->envelope, j);
     secret_tolerance_write_json(&s->tolerance, j);
-    write_workloads_json(s, j);
-    protection_write_json(s->survey, s->envelope, s->access.policy, j);
-
-    json_open(j, "groups", '{');
-    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
-        json_open(j, access_ways_effect_name(effect), '[');
-        if (effect == ACCESS_READS && s->unnamed != NULL)
-            write_group_json(NULL, s->unnamed, j);
-        for (size_t i = 0; i < s->groups[effect].count; i++)
-            write_group_json(&s->groups[effect].at[i].group, s->groups[effect].at[i].way, j);
-        json_close(j, ']');
-    }
-    json_close(j, '}');
+    write_access_json(s, j);
 }
 
 /* ---- the analysis */
@@ -364,9 +373,126 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     return 0;
 }
 
-int show_write(struct remote *r, struct document *envelope, bool is_full, struct json *j, struct buf *out,
+/* ---- the other versions that open */
+
+struct others {
+    const struct showing *current;
+    const struct access_network *network;
+    struct weaker_versions weaker;
+};
+
+/* Returns how many versions from `first` on are alike. They are analysed once. */
+static size_t count_alike(const struct others *o, const struct weaker_version *first)
+{
+    const struct weaker_version *end = first + 1;
+    while (end < o->weaker.at + o->weaker.count && weaker_is_alike(first, end))
+        end++;
+    return (size_t)(end - first);
+}
+
+static void write_numbers(const struct weaker_version *first, size_t count, struct buf *out)
+{
+    buf_printf(out, "Version%s", description_plural(count));
+    for (size_t i = 0; i < count && i < NUMBERS_LISTED; i++)
+        buf_printf(out, "%s %" PRIu64, i > 0 ? "," : "", first[i].envelope->version);
+    if (count > NUMBERS_LISTED)
+        buf_printf(out, " and %zu more", count - NUMBERS_LISTED);
+    buf_printf(out, " still open%s", count == 1 ? "s" : "");
+}
+
+static void write_weaker_text(const struct showing *s, const struct weaker_version *first, size_t count,
+                              struct buf *out)
+{
+    write_numbers(first, count, out);
+    if (first->differences != 0)
+        buf_printf(out, ", with %s.\n", versions_rules_describe(first->envelope, first->differences).text);
+    else
+        buf_str(out, ", with fewer checks of the hosts.\n");
+
+    if (first->differences != VERSIONS_LATER_END || first->has_weaker_checks) {
+        write_workloads(s, out);
+        write_readers(s, out);
+        protection_write(s->survey, s->envelope, s->access.policy, false, out);
+    }
+    buf_str(out, "\n");
+}
+
+static void write_weaker_json(const struct showing *s, const struct weaker_version *first, size_t count, struct json *j)
+{
+    static const char *const names[] = {"policy", "operation", "weakest", "expires"}; /* of versions_difference */
+    json_open(j, NULL, '{');
+    json_open(j, "versions", '[');
+    for (size_t i = 0; i < count; i++)
+        json_number(j, NULL, first[i].envelope->version);
+    json_close(j, ']');
+
+    json_open(j, "differences", '[');
+    for (size_t i = 0; i < COUNT_OF(names); i++)
+        if ((first->differences >> i & 1) != 0)
+            json_text(j, NULL, names[i]);
+    if (first->has_weaker_checks)
+        json_text(j, NULL, "checks");
+    json_close(j, ']');
+
+    json_text(j, "policy", first->policy->name);
+    write_access_json(s, j);
+    json_close(j, '}');
+}
+
+static int write_weaker(const struct others *o, struct json *j, struct buf *out, struct err *err)
+{
+    for (const struct weaker_version *v = o->weaker.at; v < o->weaker.at + o->weaker.count;) {
+        const size_t count = count_alike(o, v);
+        struct showing s = {
+            .envelope = v->envelope, .roster = o->current->roster, .policy = v->policy, .survey = o->current->survey};
+        const int rc = analyse(&s, o->network, v->policy, err);
+        if (rc == 0 && j != NULL)
+            write_weaker_json(&s, v, count, j);
+        else if (rc == 0)
+            write_weaker_text(&s, v, count, out);
+
+        access_close(&s.access);
+        TRY(rc);
+        v += count;
+    }
+    return 0;
+}
+
+static int write_all_json(const struct others *o, struct json *j, struct err *err)
+{
+    write_json(o->current, j);
+    json_open(j, "weaker_versions", '[');
+    const int rc = write_weaker(o, j, NULL, err);
+    json_close(j, ']');
+    return rc;
+}
+
+static int write_all_text(const struct others *o, bool is_full, struct buf *out, struct err *err)
+{
+    const struct document *current = o->current->envelope;
+    const char *name = current->envelope.secret_name;
+    if (o->weaker.count == 0) {
+        write_text(o->current, is_full, out);
+        return 0;
+    }
+
+    write_numbers(o->weaker.at, o->weaker.count, out);
+    buf_printf(out, ", and can be weaker than the current version %" PRIu64 ", which is described first. ",
+               current->version);
+    if (o->weaker.at[0].envelope->version < current->version)
+        buf_printf(out, "`enfilade secret withdraw %s --before %" PRIu64 "` closes all earlier versions.\n\n", name,
+                   current->version);
+    else /* after a rollback */
+        buf_str(out, "A put with --earlier withdraw closes all of these versions.\n\n");
+
+    write_text(o->current, is_full, out);
+    return write_weaker(o, NULL, out, err);
+}
+
+int show_write(struct remote *r, const struct remote_secret *secret, bool is_full, struct json *j, struct buf *out,
                struct err *err)
 {
+    struct document *envelope = secret->current;
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
     TRY(survey_nodes_take(&survey, &(struct cli_list){.count = 0}, err));
     if (payload_is_on_nodes(&envelope->envelope))
@@ -392,12 +518,14 @@ int show_write(struct remote *r, struct document *envelope, bool is_full, struct
                                .roster = &s.roster->roster,
                                .history = &history};
     access_network_open(&n);
-    const int rc = analyse(&s, &n, policy, err);
+    struct others others = {&s, &n, weaker_find(&survey, secret)};
+    int rc = analyse(&s, &n, policy, err);
     if (rc == 0 && j != NULL)
-        write_json(&s, j);
+        rc = write_all_json(&others, j, err);
     else if (rc == 0)
-        write_text(&s, is_full, out);
+        rc = write_all_text(&others, is_full, out, err);
 
+    weaker_done(&others.weaker);
     access_close(&s.access);
     return rc;
 }
