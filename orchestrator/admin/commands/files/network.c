@@ -236,8 +236,7 @@ static const struct command_option options[] = {
                 "Publish even if that closes a secret or breaks a quorum, or if a pending change removes your key."),
     OPTION_TEXT(struct arguments, earlier, "earlier", "keep",
                 "Let an envelope give a secret another policy, operation or weakest template, or an earlier end. The "
-                "earlier versions "
-                "stay open under their own rules."),
+                "earlier versions stay open under their own rules."),
     OPTION_TEXT(struct arguments, key, "key", "KEY", "With a connected configuration: another key to log in with."),
     OPTION_CONFIG(struct arguments, config),
 };

@@ -345,9 +345,8 @@ static const struct command_option options[] = {
 
 static const char description[] =
     "The value is read from stdin byte for byte. Below 256 KiB, the command refuses white space alone, one line of "
-    "text "
-    "with a final newline unless that is a JSON object or array or KEY=VALUE, and a dotenv text with a newline that "
-    "`secret import` would refuse. --from stores those too. If stdin is a terminal, the "
+    "text with a final newline unless that is a JSON object or array or KEY=VALUE, and a dotenv text with a newline "
+    "that `secret import` would refuse. --from stores those too. If stdin is a terminal, the "
     "command asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and "
     "returns when they have the new version. Older versions stay readable until you withdraw them. A new version keeps "
     "the policy, operation and weakest template of the previous one, unless you give others. An owner's version moves "

@@ -58,18 +58,17 @@ struct form {
 };
 
 static const struct form value_forms[] = {
-    {{"ENC[AES256_GCM,"},
-     .fault = "is still encrypted by SOPS: import the output of `sops -d --output-type json FILE`"},
+    {{"ENC[AES256_GCM,"}, .fault = "is still encrypted by SOPS: use the output of `sops -d --output-type json FILE`"},
     {{"encrypted:"},
      is_base64,
-     .fault = "is still encrypted by dotenvx: import the output of `dotenvx get --strict -f FILE`"},
+     .fault = "is still encrypted by dotenvx: use the output of `dotenvx get --strict -f FILE`"},
     {{"DOTENV-CIPHERTEXT-"},
-     .fault = "is still encrypted by dotenvx: import the output of `dotenvx get --strict -f FILE`"},
+     .fault = "is still encrypted by dotenvx: use the output of `dotenvx get --strict -f FILE`"},
     {{"$ANSIBLE_VAULT;"},
      .may_be_inside = true,
      .fault = "is still encrypted by Ansible Vault: use the value that `ansible localhost -m debug -a var=KEY -e @FILE "
               "--ask-vault-pass` shows"},
-    {{"EJ[1:"}, .fault = "is still encrypted by ejson: import the output of `ejson decrypt FILE`"},
+    {{"EJ[1:"}, .fault = "is still encrypted by ejson: use the output of `ejson decrypt FILE`"},
     {{"ENC[PKCS7,", "ENC[GPG,", "ENC[KMS,"},
      .may_be_inside = true,
      .fault = "is still encrypted by hiera-eyaml: use the value that `eyaml decrypt -f FILE` shows"},
@@ -88,25 +87,25 @@ static const struct form value_forms[] = {
      .may_be_inside = true,
      .fault = "is a template of Ansible: use the value that `ansible localhost -m debug -a var=KEY -e @FILE -e "
               "@VAULT_FILE --ask-vault-pass` shows"},
-    {{"op://"}, .fault = "is a reference to 1Password: import the output of `op inject -i FILE`"},
+    {{"op://"}, .fault = "is a reference to 1Password: use the output of `op inject -i FILE`"},
     {{"{{ op://", "{{op://"},
      .may_be_inside = true,
-     .fault = "has a reference to 1Password: import the output of `op inject -i FILE`"},
+     .fault = "has a reference to 1Password: use the output of `op inject -i FILE`"},
     {{"ref+"},
      is_url,
      .may_be_inside = true,
-     .fault = "has a reference of vals: use the value that `vals get REFERENCE` shows, or import the output of `vals "
+     .fault = "has a reference of vals: use the value that `vals get REFERENCE` shows, or use the output of `vals "
               "eval -f FILE`"},
     {{"vault:", ">>vault:"},
      is_path_and_field,
      .fault = "is a reference to Vault: use the value that `vault kv get -field=FIELD PATH` shows"},
     {{"{{ with secret ", "{{with secret ", "{{- with secret "},
      .may_be_inside = true,
-     .fault = "has a template of Vault Agent: import the file that `vault agent` writes from it"},
+     .fault = "has a template of Vault Agent: use the file that `vault agent` writes from it"},
     {{"<path:"},
      is_path_and_field,
      .may_be_inside = true,
-     .fault = "has a reference of Argo CD's Vault plugin: import the output of `argocd-vault-plugin generate FILE`"},
+     .fault = "has a reference of Argo CD's Vault plugin: use the output of `argocd-vault-plugin generate FILE`"},
     {{"{{resolve:secretsmanager:", "{{resolve:ssm"},
      .may_be_inside = true,
      .fault = "has a reference to AWS: use the value that `aws secretsmanager get-secret-value` or `aws ssm "
@@ -117,8 +116,7 @@ static const struct form value_forms[] = {
 
 /* A value can have these forms too. */
 static const struct form file_forms[] = {
-    {{"$ANSIBLE_VAULT;"},
-     .fault = "is still encrypted by Ansible Vault: import the output of `ansible-vault view FILE`"},
+    {{"$ANSIBLE_VAULT;"}, .fault = "is still encrypted by Ansible Vault: use the output of `ansible-vault view FILE`"},
     {{"age-encryption.org/v1", "-----BEGIN AGE ENCRYPTED FILE-----"},
      .fault = "is still encrypted by age: use the output of `age -d -i IDENTITY`"},
     {{"-----BEGIN PGP MESSAGE-----"}, .fault = "is still encrypted by GnuPG: use the output of `gpg -d`"},
