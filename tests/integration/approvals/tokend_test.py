@@ -74,18 +74,6 @@ class Changes(Case):
         self.assertRegex(self.net.do("n1", "node tpm-check").out, r"(?m)^Under policy \w+, the list demands 2 approvals\.$")
         self.assertIn("The hosts still demand the TPM of web-1.", self.net.do("carol", f"secret show {setup_page.NAME}").out)
 
-    def step_1_show_judges_a_version_from_before_the_approvals(self):
-        name, policy = "shop/moved", json.loads(self.net.do("carol", "secret show glass/root --json").out)["policy"]
-        self.net.do("carol", f"secret put {name}", stdin=VALUE.encode())
-        self.net.do("carol", f"secret put {name} --policy {policy} --earlier keep", stdin=b"guarded")
-        self.await_protection(name)
-        self.assertEqual(self.net.do("web-1", f"secret get {name} --version 1").out, VALUE)
-
-        [weaker] = json.loads(self.net.do("carol", f"secret show {name} --json").out).get("weaker_versions", [])
-        self.assertEqual((weaker["versions"], weaker["differences"], weaker["approval_check"]["protected"]), ([1], ["policy", "checks"], False))
-        self.assertRegex(self.net.do("carol", f"secret show {name}").out, r"(?s)^Version 1 still opens.*2 approvals\..*Version 1 .*the TPM of web-1\.")
-        self.net.do("carol", f"secret rm {name} --yes")
-
     def step_2_one_approval_covers_several_secrets_and_keeps_its_comment(self):
         job, request = self.ask(BOTH)
         self.assertIn("room for 126 ASCII", self.net.do("bob", f"approve yes {request} --comment {'x' * 127}", code=2).err)
@@ -155,6 +143,25 @@ class Changes(Case):
         self.net.sign("alice")
         shown = self.net.do("carol", "secret show glass/new --full").out
         self.assertRegex(shown, r"demand the TPM of web-1\.\n  The check of approvals does not protect it, because .* takes standing ones")
+
+
+class EarlierVersions(Case):
+    def test_show_judges_a_version_from_before_the_approvals(self):
+        net = type(self).net = setup_page.Network()
+        name = setup_page.NAME
+        self.addCleanup(net.close)
+        net.export("carol")
+        net.do("carol", "policy new --defaults --name guarded --workloads web-1 --approvers alice,bob,carol --approvals 2 >exported/policies/guarded.yaml")
+        net.do("carol", "plan exported/network.yaml --sign", seconds=90)
+        net.sign("alice")
+        until(lambda: net.do("carol", f"secret put {name} --policy guarded --earlier keep", stdin=b"guarded", code=None).code == 0, 20, "the policy is active")
+        self.await_protection(name)
+        self.assertEqual(net.do("web-1", f"secret get {name} --version 1").out, VALUE)
+
+        shown = json.loads(net.do("carol", f"secret show {name} --json").out)
+        self.assertEqual([(row["versions"], row["differences"], row["approval_check"]["protected"]) for row in shown.get("weaker_versions", [])],
+                         [([1], ["policy", "checks"], False)])
+        self.assertRegex(net.do("carol", f"secret show {name}").out, r"(?s)^Version 1 still opens.*2 approvals\..*Version 1 .*the TPM of web-1\.")
 
 
 @story
