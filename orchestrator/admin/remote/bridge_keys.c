@@ -63,19 +63,49 @@ static int is_encrypting(struct remote *r, const struct document *d, bool *ret, 
     return 0;
 }
 
-/* Nobody could check that a second value with the same id is the same key. */
-static int check_id_is_new(struct remote *r, const char *name, const char *id, struct err *err)
+enum secret_kind bridge_keys_kind_of(const char *name, struct bytes value, char ret_copy_name[SECRET_NAME_MAX + 1])
+{
+    if (!secret_kind_read_value(value, ret_copy_name))
+        ret_copy_name[0] = '\0';
+    if (str_equal(ret_copy_name, name))
+        return SECRET_KIND_DECRYPTING;
+    return is_copy_of(ret_copy_name, name) ? SECRET_KIND_ENCRYPTING : SECRET_KIND_ORDINARY;
+}
+
+static int has_had_id(struct remote *r, const char *name, const char *id, bool *ret, struct err *err)
 {
     CLEANUP(remote_secret_done) struct remote_secret all = {0};
     TRY(get_by_name(r, own_team(r, name), name, &all, err));
 
+    *ret = false;
     for (size_t i = 0; i < all.count; i++)
-        if (str_equal(all.envelopes[i]->envelope.bridge_key, id))
-            return err_set(err, ERR_USAGE,
-                           "'%s' has had this key of enfilade-bridge before, so nothing was stored. `enfilade secret "
-                           "rollback` makes an earlier key current",
-                           name);
+        *ret |= str_equal(all.envelopes[i]->envelope.bridge_key, id);
     return 0;
+}
+
+int bridge_keys_is_stored(struct remote *r, const char *name, const struct remote_secret *held, struct bytes value,
+                          bool *ret, struct err *err)
+{
+    char copy_name[SECRET_NAME_MAX + 1];
+    const enum secret_kind kind = bridge_keys_kind_of(name, value, copy_name);
+    if (kind == SECRET_KIND_ENCRYPTING && has_kind(held->current, kind))
+        return has_had_id(r, name, secret_kind_id_in(copy_name), ret, err);
+
+    *ret = kind == SECRET_KIND_DECRYPTING && has_kind(held->current, kind);
+    return 0;
+}
+
+/* Nobody could check that a second value with the same id is the same key. */
+static int check_id_is_new(struct remote *r, const char *name, const struct remote_secret *held, const char *id,
+                           struct err *err)
+{
+    bool is_known = false;
+    TRY(has_had_id(r, name, id, &is_known, err));
+    if (!is_known)
+        return 0;
+    return err_set(err, ERR_USAGE, "'%s' has had this key of enfilade-bridge before, so nothing was stored. %s", name,
+                   held->current != NULL ? "`enfilade secret rollback` makes an earlier key current"
+                                         : "It is removed, and `enfilade secret restore` brings it back");
 }
 
 static int check_copy_exists(struct remote *r, const char *copy_name, struct err *err)
@@ -91,11 +121,11 @@ static int check_copy_exists(struct remote *r, const char *copy_name, struct err
 }
 
 int bridge_keys_check_put(struct remote *r, const char *name, const struct remote_secret *held, struct bytes value,
-                          struct bridge_keys_put *ret, struct err *err)
+                          bool is_copy_coming, struct bridge_keys_put *ret, struct err *err)
 {
     char copy_name[SECRET_NAME_MAX + 1];
     const struct document *previous = held->latest;
-    const bool is_key = secret_kind_read_value(value, copy_name);
+    const enum secret_kind kind = bridge_keys_kind_of(name, value, copy_name);
 
     if (has_kind(previous, SECRET_KIND_DECRYPTING))
         return err_set(err, ERR_USAGE,
@@ -104,9 +134,10 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
 
     /* This is a rotation. The new key needs a readable copy first, or data that it encrypts could not be decrypted
      * later. */
-    if (is_key && is_copy_of(copy_name, name)) {
-        TRY(check_id_is_new(r, name, secret_kind_id_in(copy_name), err));
-        TRY(check_copy_exists(r, copy_name, err));
+    if (kind == SECRET_KIND_ENCRYPTING) {
+        TRY(check_id_is_new(r, name, held, secret_kind_id_in(copy_name), err));
+        if (!is_copy_coming)
+            TRY(check_copy_exists(r, copy_name, err));
         *ret = (struct bridge_keys_put){.is_key = true};
         memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
         return 0;
@@ -120,7 +151,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
                        "key with `enfilade-bridge key %s`",
                        name, name);
 
-    *ret = (struct bridge_keys_put){.is_key = is_key && str_equal(copy_name, name)};
+    *ret = (struct bridge_keys_put){.is_key = kind == SECRET_KIND_DECRYPTING};
     if (!ret->is_key && secret_kind_has_key_len(name, value.len))
         memcpy(ret->mark, SECRET_KIND_NO_KEY, sizeof(SECRET_KIND_NO_KEY));
     return 0;

@@ -5,10 +5,12 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/base/yaml.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/cli/export_format.h"
 #include "orchestrator/cli/run/sources.h"
+#include "orchestrator/fields/scan.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +18,7 @@
 
 #define PORTION_MAX 256u /* so many short values fit the locked heap */
 #define LIST_LINE_MAX (SECRET_NAME_MAX + 64u)
+#define BLANKS " \t\r"
 #define HEAD "{\"apiVersion\": \"v1\", \"kind\": \"Secret\", \"type\": " EXPORT_QUOTED_TYPE ", \"data\": {"
 #define TAIL "\n}}\n"
 
@@ -87,17 +90,29 @@ static int put_value(struct exporter *x, const struct item *item, const struct e
 
 /* ---- the list */
 
-static bool parse_item(struct bytes line, struct item *ret)
+enum line_kind { LINE_INVALID, LINE_BLANK, LINE_ITEM, LINE_END };
+
+/* The manual lets people delete lines, so the list may come from any editor. */
+static enum line_kind parse_line(struct bytes line, struct item *ret)
 {
     char text[LIST_LINE_MAX + 1], *rest = NULL;
     WORDS_COPY_BYTES(text, line);
-    const char *name = strtok_r(text, " ", &rest), *version = strtok_r(NULL, " ", &rest);
-    if (version == NULL || !secret_name_is_valid(name))
-        return false;
+    if (strlen(text) != line.len)
+        return LINE_INVALID;
+
+    const char *name = strtok_r(text, BLANKS, &rest), *version = strtok_r(NULL, BLANKS, &rest);
+    const char *len = strtok_r(NULL, BLANKS, &rest), *more = strtok_r(NULL, BLANKS, &rest);
+    if (name == NULL)
+        return LINE_BLANK;
+    if (version == NULL && str_equal(name, EXPORT_LIST_END))
+        return LINE_END;
+    if (len == NULL || more != NULL || !secret_name_is_valid(name))
+        return LINE_INVALID;
 
     WORDS_COPY(ret->name, name);
-    return text_u64(version, "version", 1, INT64_MAX, &ret->version, &(struct err){0}) == 0 &&
-           text_u64(rest, "bytes", 1, SECRET_MAX, &ret->len, &(struct err){0}) == 0;
+    const bool has_numbers = text_u64(version, "version", 1, INT64_MAX, &ret->version, &(struct err){0}) == 0 &&
+                             text_u64(len, "bytes", 1, SECRET_MAX, &ret->len, &(struct err){0}) == 0;
+    return has_numbers ? LINE_ITEM : LINE_INVALID;
 }
 
 static int refuse_size(struct err *err)
@@ -108,25 +123,52 @@ static int refuse_size(struct err *err)
                    EXPORT_COUNT_MAX);
 }
 
+static int refuse_list(const struct exporter *x, struct err *err)
+{
+    return err_wrap(err, ERR_USAGE, "stdin is not the whole output of one `enfilade secret list %s --export`",
+                    x->prefix);
+}
+
+static int refuse_line(const struct exporter *x, size_t number, const char *why, struct err *err)
+{
+    (void)err_set(err, ERR_USAGE, "line %zu %s", number, why);
+    return refuse_list(x, err);
+}
+
 /* No message repeats a line, because the user may have piped values in. */
 static int parse_list(struct exporter *x, struct bytes text, struct err *err)
 {
     struct item item, previous = {.name = ""};
-    struct cursor lines = {text};
-    for (struct bytes line; cursor_line(&lines, &line) == 0; previous = item) {
-        if (bytes_is(line, EXPORT_LIST_END) && x->count > 0 && lines.left.len == 0)
-            return 0;
-        if (!parse_item(line, &item) || strcmp(item.name, previous.name) <= 0)
-            break;
+    bool has_ended = false;
+    (void)bytes_take_prefix(&text, SCAN_BYTE_ORDER_MARK);
+
+    for (size_t number = 1; text.len > 0; number++) {
+        const enum line_kind kind = parse_line(bytes_take_until(&text, '\n'), &item);
+        if (kind == LINE_BLANK)
+            continue;
+        if (has_ended)
+            return refuse_line(x, number, "follows the line `" EXPORT_LIST_END "`", err);
+        if (kind == LINE_INVALID)
+            return refuse_line(x, number, "is not a name, a version and a size, in ASCII", err);
+        has_ended = kind == LINE_END;
+        if (has_ended)
+            continue;
+
+        if (strcmp(item.name, previous.name) <= 0)
+            return refuse_line(x, number, "repeats a name, or is out of order", err);
         if (!str_starts_with(item.name, x->prefix))
             return err_set(err, ERR_USAGE, "the list has %s, which does not begin with %s", item.name, x->prefix);
         if (x->count++ == EXPORT_COUNT_MAX)
             return refuse_size(err);
-
         buf_put(&x->list, BYTES_OF_VALUE(item));
+        previous = item;
     }
-    return err_set(err, ERR_USAGE, "stdin is not the whole output of one `enfilade secret list %s --export`",
-                   x->prefix);
+
+    if (has_ended && x->count > 0)
+        return 0;
+    (void)err_set(err, ERR_USAGE, "%s",
+                  x->count == 0 ? "it names no secret" : "it lacks the line `" EXPORT_LIST_END "`");
+    return refuse_list(x, err);
 }
 
 static int read_list(struct exporter *x, struct err *err)

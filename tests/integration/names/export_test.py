@@ -15,7 +15,9 @@ from world import TOP
 LIST, RUN = EXPORT.split(" | ssh root@web-1 ")
 LARGEST = 262080
 SPECIAL = {"api": b"a name that is also a directory", "api/token": b"two lines\r\nand an end\n", "binary": bytes(range(256)), "blank": b" \n",
-           "largest": os.urandom(LARGEST), "sops": b"ENC[AES256_GCM,data:AA==]", "json": b'{"kind": "Secret", "a": "\\u0000"}'}
+           "largest": os.urandom(LARGEST), "sops": b"ENC[AES256_GCM,data:AA==]", "json": b'{"kind": "Secret", "a": "\\u0000"}',
+           "ansible": b"$ANSIBLE_VAULT;1.1;AES256\n6162\n", "dotenv": b"URL=${HOST}/db\n", "echoed": b"hunter2\n", "null": b"null", "zero": b"\0",
+           "dotenvx": b"encrypted:" + base64.b64encode(bytes(range(4, 104))), "reference": b"op://shop/db/password"}
 MANY = {f"many/{number}": f"value {number}".encode() for number in range(260)}  # more than one portion
 VALUES = {"db": setup_page.VALUE.encode(), **SPECIAL, **MANY}
 
@@ -59,6 +61,21 @@ class Export(unittest.TestCase):
         self.assertEqual(self.values_in(carol.run(f"{other}{LIST} | enfilade run --export shop -- cat", seconds=120).out), VALUES)
         carol.run("enfilade dev stop other")
 
+    def step_1_b_a_directory_comes_back(self):
+        carol = self.net["carol"]
+        carol.run("mkdir -p tls/empty; echo key >tls/key; enfilade secret put shop/tls --from tls")
+        self.run_export(self.net.do("carol", "secret list shop/tls --export").out)
+        self.net.carry("web-1", "shop.age", "carol")
+        other = carol.run("enfilade dev start trees", seconds=120).out
+        carol.run(f"{other}{IMPORT}; enfilade secret get shop/tls --to back; diff -r tls back; enfilade dev stop trees", seconds=120)
+        self.net.do("carol", "secret rm shop/tls --yes")
+
+    def step_1_c_the_list_may_come_from_an_editor(self):
+        listed = self.net.do("carol", "secret list shop/b --export").out
+        for edited in (listed.replace("\n", "\r\n"), listed + "\n", listed.rstrip(), "\ufeff" + listed.replace("\n", " \n\n")):
+            done = self.net["web-1"].run("enfilade run --export shop/ -- cat", stdin=edited.encode())
+            self.assertEqual(self.values_in(done.out), {name: VALUES[name] for name in ("binary", "blank")})
+
     def step_2_the_nodes_have_logged_it(self):
         self.assertIn("web-1", self.net.do("carol", "audit report --secret shop/binary", seconds=120).out)
 
@@ -101,17 +118,45 @@ class Export(unittest.TestCase):
         net.do("carol", "secret withdraw shop/api --before 2")
         self.listed("--leave large,closed")
 
-    def step_5_one_refusal_gives_no_output(self):
+    def step_5_a_one_refusal_gives_no_output(self):
         """The last secret's policy does not admit web-1, and the first portion has opened by then."""
         net = self.net
         net.add_second_workload()
         net.each(("bob", "carol"), "add --team tax/=carol,bob --workloads web-2 --for tax/")
         net.do("carol", "secret put tax/card", stdin=b"1234")
         net["web-1"].run("enfilade enroll")
-        listed = net.do("carol", "secret list --export --leave large,closed,keys").out
+        listed = net.do("carol", "secret list --export --leave large,closed,keys,rules").out
         done = net["web-1"].run("enfilade run --export '' -- touch started", stdin=listed.encode(), code=3, seconds=120)
         self.assertIn("tax/card", done.err)
         net["web-1"].run("test ! -e started")
+
+    def step_5_b_no_rule_is_lost_unless_the_owner_accepts_that(self):
+        net = self.net
+        net.each(("alice", "bob", "carol"), "add --team pay/=carol,bob --workloads web-1 --for pay/ --approvers pay/=alice,bob")
+        net.each(("alice", "bob"), "add --team shop/own/inner/=alice,carol --workloads web-1 --for shop/own/inner/")
+        net.do("carol", "secret put pay/approved", stdin=b"1")
+        policy = json.loads(net.do("carol", "secret list tax/ --json").out)["secrets"][0]["policy"]
+        for name, options in (("plain", ""), ("dated", "--expires 30d"), ("other", f"--policy {policy}"), ("inner/db", "")):
+            self.put(f"own/{name}", b"1", options)
+
+        for prefix, named, further in (("pay/", ["approved"], []), ("shop/own/", ["dated", "inner/db", "other"], ["plain"])):
+            done = net.do("carol", f"secret list {prefix} --export", code=2)
+            self.assertEqual((done.out, re.findall(rf"{prefix}([\w/]+)", done.err)), ("", named))
+            listed = net.do("carol", f"secret list {prefix} --export {re.search('--leave .*', done.err)[0]}").out
+            self.assertEqual(re.findall(rf"{prefix}(\S+)", listed), named + further)
+
+        net.do("carol", "secret list shop/own/inner/ --export")
+        for name in ("dated", "other", "inner/db"):
+            net.do("carol", f"secret rm shop/own/{name} --yes")
+
+    def step_5_c_one_import_serves_the_prefixes_of_two_teams(self):
+        net = self.net
+        net["web-1"].run("enfilade enroll")
+        values = {"a": "1", "inner/b": "2", "z": "3"}
+        for options in ("", "--if-absent"):
+            net.do("carol", f"secret import shop/own/ {options}", stdin=json.dumps(values).encode())
+        self.assertEqual({name: net.do("web-1", f"secret get shop/own/{name}").out for name in values}, values)
+        net.do("carol", "secret rm shop/own/inner/b --yes")
 
     def step_6_it_mentions_a_blocked_secret_and_the_prefix_of_another_team(self):
         net = self.net

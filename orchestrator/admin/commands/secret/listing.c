@@ -53,9 +53,11 @@ static const struct command_option list_options[] = {
     OPTION_FLAG(struct listing, is_export, "export",
                 "Print the list for `enfilade run --export`. This fails if the export would leave something out, and "
                 "names it."),
-    OPTION_TEXT(struct listing, left_kinds, "leave", "KIND,...",
-                "Let the export leave out `keys` that stay in an HSM, `large` values, `older` versions, or `closed` "
-                "secrets, which are expired, blocked, foreign or set aside."),
+    OPTION_TEXT(
+        struct listing, left_kinds, "leave", "KIND,...",
+        "Let the export leave out `keys` that stay in an HSM, `large` values, `older` versions, or `closed` "
+        "secrets, which are expired, blocked, foreign or set aside. With `rules`, it also takes the secrets that "
+        "have approvals, an end date or other rules of their own, which an import does not restore."),
     NAMED_ROWS(struct listing, options),
 };
 

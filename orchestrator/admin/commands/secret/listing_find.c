@@ -4,12 +4,14 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/listing_inside.h"
+#include "orchestrator/admin/commands/secret/put_plan.h"
 #include "orchestrator/admin/versions/versions_incomplete.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/seal/payload_file.h"
@@ -58,6 +60,8 @@ static int add_row(void *arg, const struct stored_version *v, struct err *)
     row->is_foreign = owner != NULL && !root_owner_has_key(owner, e->owner);
     row->is_unverified = holders_have_unverified(e);
     row->is_lost = versions_incomplete_is_lost(l->remote->shelf, d);
+    row->has_end_date = lifetime_renewed(d) != LIFETIME_ENDLESS;
+    row->is_special = put_plan_is_special(e);
     WORDS_COPY(row->name, name);
     WORDS_COPY(row->policy, e->policy_name);
     WORDS_COPY(row->signer, e->repairs.signer);

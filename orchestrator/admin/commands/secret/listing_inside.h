@@ -21,6 +21,8 @@ struct row {
     bool is_foreign;    /* any owner can seal any name, but workloads ask only for that of the owner in the root */
     bool is_unverified; /* it has a rebuilt share that no walk has verified */
     bool is_lost;
+    bool has_end_date; /* that somebody has chosen */
+    bool is_special;   /* see put_plan_is_special */
 };
 
 struct listing {

@@ -177,7 +177,7 @@ const char *put_policy_other_prefix(const struct remote *r, const struct named *
     return home != NULL && home != o ? home->prefix : NULL;
 }
 
-static bool demands_approvals(const struct policy *policy)
+bool put_policy_demands_approvals(const struct policy *policy)
 {
     for (size_t i = 0; i < policy->stage_count; i++)
         if (approvals_in(&policy->stages[i].factors) != NULL)
@@ -197,7 +197,7 @@ static const struct document *find_guarded(const struct remote *r, const struct 
     }
 
     const struct document *own = prefix_policies_own(&s, o);
-    return own != NULL && demands_approvals(&own->policy) ? own : NULL;
+    return own != NULL && put_policy_demands_approvals(&own->policy) ? own : NULL;
 }
 
 int put_policy_check_move(const struct remote *r, const struct named *n, const struct document *policy, struct err *err)

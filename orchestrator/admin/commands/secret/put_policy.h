@@ -21,6 +21,7 @@ const char *put_policy_successor(const struct remote *r, const struct named *n, 
  * has one of its own. */
 const char *put_policy_other_prefix(const struct remote *r, const struct named *n, const struct document *policy,
                                     bool is_inherited);
+bool put_policy_demands_approvals(const struct policy *policy); /* in any stage of any template */
 /* Call this before a name gets a policy that it does not have. ERR_POLICY if that is another prefix's, and its own
  * prefix demands approvals. */
 MUST_CHECK int put_policy_check_move(const struct remote *r, const struct named *n, const struct document *policy,

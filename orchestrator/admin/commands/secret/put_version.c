@@ -93,7 +93,7 @@ int put_version_check_value(struct put *p, struct err *err)
     const struct bytes head = BYTES(secret_borrow(p->value.head).p, p->value.len);
     TRY(put_version_check_rules(p, err));
     TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
-    return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, &p->bridge_key, err);
+    return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, p->is_key_copy_coming, &p->bridge_key, err);
 }
 
 static int reserve(struct put *p, struct err *err)

@@ -21,6 +21,7 @@ struct put {
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
     bool is_quiet;
+    bool is_key_copy_coming; /* see bridge_keys_check_put */
     struct inherited_notice notice;
     struct value value; /* it may be opened after put_version_plan */
 

@@ -4,6 +4,7 @@ target_sources(enfilade-admin PRIVATE
   env_file.c
   foreign.c
   import.c
+  import_keys.c
   import_store.c
   yaml_json.c
 )

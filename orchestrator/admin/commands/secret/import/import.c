@@ -269,7 +269,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct import_command, is_dry_run, "dry-run",
                 "Check everything and show the names, but store nothing."),
     OPTION_FLAG(struct import_command, import.replaces, "replace",
-                "Store a new version of each secret that exists or was removed."),
+                "Store a new version of each secret that exists or was removed. A key of enfilade-bridge that the "
+                "network already has is kept."),
     OPTION_FLAG(
         struct import_command, import.keeps, "if-absent",
         "Keep each secret that exists, even if the file has another value. This finishes an interrupted import."),

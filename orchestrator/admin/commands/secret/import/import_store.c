@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/secret/import/import_keys.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -26,21 +27,28 @@ static void show_progress(struct import *im, const char *verb, size_t count, siz
     (void)fprintf(stderr, "enfilade: %s %zu of %zu secrets\n", verb, count, total);
 }
 
-static int load(struct put *p, const struct import_item *item, struct err *err)
-{
-    value_close(&p->value);
-    p->name = item->entry->name;
-    return entries_value(item->entry, &p->value.head, &p->value.len, err);
-}
-
 static bool is_to_store(const struct import_item *item)
 {
     return item->action == IMPORT_CREATE || item->action == IMPORT_REPLACE;
 }
 
+static int load(struct put *p, const struct import_item *item, struct err *err)
+{
+    const struct import_item *copy = item->key_copy;
+    value_close(&p->value);
+    p->name = item->entry->name;
+    p->is_key_copy_coming = copy != NULL && is_to_store(copy) && !copy->is_stored;
+    return entries_value(item->entry, &p->value.head, &p->value.len, err);
+}
+
 static bool is_in_group(const struct import_item *item)
 {
-    return item->action == IMPORT_CREATE && !item->is_alone && !item->is_stored;
+    return item->action == IMPORT_CREATE && !item->is_alone && !item->is_stored && item->key_copy == NULL;
+}
+
+static bool has_owner(const struct import_item *item, const uint8_t *owner)
+{
+    return memcmp(item->owner, owner, sizeof(item->owner)) == 0;
 }
 
 /* Each prefix has its own policy, so a plan for new secrets serves only the names of one prefix. */
@@ -77,6 +85,8 @@ static int keep_current(void *import, const struct stored_version *v, struct err
         bsearch(d->envelope.secret_name, im->items, im->entries->count, sizeof(*item), compare_name);
     if (item == NULL || item->action == IMPORT_SKIP || v->listed->holder_count < im->settings.remote->majority)
         return 0;
+    if (!has_owner(item, d->envelope.owner))
+        return 0;
 
     item->may_differ |= put_plan_check_present(&im->settings.choices, d, NULL) != 0;
     item->action = IMPORT_KEEP;
@@ -89,9 +99,9 @@ static bool is_listed(const struct remote_envelopes *list, const struct import_i
     return list->count > 0 && bsearch(item->id, list->at, list->count, sizeof(*list->at), compare_id) != NULL;
 }
 
-static int find_used_names(struct import *im, struct err *err)
+static int find_used_names_of(struct import *im, const uint8_t *owner, struct err *err)
 {
-    struct versions_query q = {im->settings.remote, .owner = im->owner, .prefix = im->prefix, .is_repeated = true,
+    struct versions_query q = {im->settings.remote, .owner = owner, .prefix = im->prefix, .is_repeated = true,
                                .arg = im};
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0}, set_aside = {0};
     TRY(versions_lists_get(&q, &list, err));
@@ -99,13 +109,41 @@ static int find_used_names(struct import *im, struct err *err)
 
     bool has_any = false;
     for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
-        item->is_alone = remote_envelopes_record(&list, im->owner, item->id) != NULL || is_listed(&list, item) ||
+        if (!has_owner(item, owner))
+            continue;
+        item->is_looked_up = true;
+        item->is_alone = remote_envelopes_record(&list, owner, item->id) != NULL || is_listed(&list, item) ||
                          is_listed(&set_aside, item);
         has_any = has_any || item->is_alone;
     }
 
     q.scope = VERSIONS_CURRENT;
     return has_any && !im->replaces ? versions_each(&q, keep_current, err) : 0;
+}
+
+/* A prefix may contain that of another team. */
+static int find_used_names(struct import *im, struct err *err)
+{
+    for (struct import_item *item = im->items; item < im->items + im->entries->count; item++)
+        if (!item->is_looked_up)
+            TRY(find_used_names_of(im, item->owner, err));
+    return 0;
+}
+
+static int keep(const struct import *im, struct import_item *item, const struct put *p, struct err *err)
+{
+    const struct remote_secret *held = &p->plan.held;
+    struct err why = {0};
+    if (put_plan_check_present(&p->choices, held->current, &why) != 0)
+        return err_set(err, ERR_STALE, "%s. %s", why.text,
+                       im->replaces
+                           ? "A key of enfilade-bridge is never stored twice, so delete its entries from the file"
+                           : "Add --replace to store all of the file's values again");
+
+    item->action = IMPORT_KEEP;
+    item->version = held->current->version;
+    item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
+    return 0;
 }
 
 /* Makes the plan for one item, and sets its action by what the nodes hold now. */
@@ -116,15 +154,13 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
     TRY(load(p, item, err));
     TRY(put_version_plan(p, err));
 
-    if (held->current != NULL && !im->replaces) {
-        struct err why = {0};
-        if (put_plan_check_present(&p->choices, held->current, &why) != 0)
-            return err_set(err, ERR_STALE, "%s. Add --replace to store all of the file's values again", why.text);
-        item->action = IMPORT_KEEP;
-        item->version = held->current->version;
-        item->is_scarce = !is_at_majority(p->remote, &held->list, held->current);
-        return 0;
-    }
+    /* A bridge's key is known by its id, so --replace keeps it, and does not undo a later rotation. */
+    const struct bytes value = BYTES(secret_borrow(p->value.head).p, p->value.len);
+    bool is_kept = held->current != NULL;
+    if (is_kept && im->replaces)
+        TRY(bridge_keys_is_stored(p->remote, p->name, held, value, &is_kept, err));
+    if (is_kept)
+        return keep(im, item, p, err);
 
     if (!im->replaces)
         TRY(put_version_check_set_aside(p, held, err));
@@ -165,7 +201,7 @@ static int check_empty(const struct import *im, const struct import_item *item, 
         return 0;
 
     CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
-    TRY(remote_secret_get_latest(im->settings.remote, im->owner, item->id, &held, NULL, err));
+    TRY(remote_secret_get_latest(im->settings.remote, item->owner, item->id, &held, NULL, err));
     if (held.current == NULL)
         return 0;
     return err_set(err, ERR_STALE,
@@ -183,7 +219,7 @@ static int refuse_existing(const struct import *im, struct err *err)
         if (item->action == IMPORT_KEEP && count++ == 0)
             first = item->entry->name;
 
-    if (count == 0 || im->keeps)
+    if (count == 0 || im->keeps || im->replaces)
         return 0;
     return err_set(
         err, ERR_STALE,
@@ -201,36 +237,49 @@ static int make_items(struct import *im, struct err *err)
         struct named n;
         TRY(named_own(im->settings.remote, e->name, &n, err));
         TRY(put_plan_check_name(im->settings.remote, &n, err));
-        if (i > 0 && memcmp(im->owner, n.owner, sizeof(n.owner)) != 0)
-            return err_set(err, ERR_USAGE,
-                           "'%s' belongs to another team than the names before it; import it separately", e->name);
 
-        memcpy(im->owner, n.owner, sizeof(n.owner));
         im->items[i] = (struct import_item){.entry = e, .action = e->is_empty ? IMPORT_SKIP : IMPORT_CREATE};
+        memcpy(im->items[i].owner, n.owner, sizeof(n.owner));
         memcpy(im->items[i].id, n.id, sizeof(n.id));
+
+        const struct entry *copy = NULL;
+        TRY(import_keys_examine(im->entries, im->prefix, e, &copy, err));
+        if (copy != NULL)
+            im->items[i].key_copy = &im->items[copy - im->entries->at];
+    }
+    return 0;
+}
+
+/* The NAME of a bridge's key depends on its NAME/ID, so those items are checked and stored after all others. */
+static int check_items(struct import *im, bool are_keys, size_t *checked_count, struct err *err)
+{
+    CLEANUP(put_version_done) struct put shared = im->settings;
+    shared.choices.is_for_new_secrets = true;
+
+    for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
+        if ((item->key_copy != NULL) != are_keys)
+            continue;
+        if (item->action == IMPORT_SKIP)
+            TRY(check_empty(im, item, err));
+        else if (item->action == IMPORT_CREATE || item->may_differ)
+            TRY(check_item(im, item, &shared, err));
+        im->total += is_to_store(item);
+        show_progress(im, "checked", ++*checked_count, im->entries->count);
     }
     return 0;
 }
 
 int import_store_check(struct import *im, struct err *err)
 {
-    CLEANUP(put_version_done) struct put shared = im->settings;
-    shared.choices.is_for_new_secrets = true;
     im->progress_ms = clock_system_monotonic_ms() + PROGRESS_FIRST_MS;
 
     TRY(remote_sync(im->settings.remote, err));
     TRY(make_items(im, err));
     TRY(find_used_names(im, err));
 
-    for (size_t i = 0; i < im->entries->count; i++) {
-        if (im->items[i].action == IMPORT_SKIP)
-            TRY(check_empty(im, &im->items[i], err));
-        else if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
-            TRY(check_item(im, &im->items[i], &shared, err));
-        im->total += is_to_store(&im->items[i]);
-        show_progress(im, "checked", i + 1, im->entries->count);
-    }
-
+    size_t checked_count = 0;
+    TRY(check_items(im, false, &checked_count, err));
+    TRY(check_items(im, true, &checked_count, err));
     return refuse_existing(im, err);
 }
 
@@ -302,7 +351,7 @@ static int store_alone(struct import *im, struct import_item *item, struct err *
 {
     CLEANUP(put_version_done) struct put p = im->settings;
     int rc = put_alone(im, item, &p, err);
-    if (rc == 0 && item->action == IMPORT_KEEP && !im->keeps)
+    if (rc == 0 && item->action == IMPORT_KEEP && !im->keeps && !im->replaces)
         rc = err_set(
             err, ERR_STALE,
             "another command has created it meanwhile. --if-absent keeps that value, and --replace stores the file's");
@@ -325,7 +374,8 @@ static int reserve(const struct import *im, struct group *g, struct err *err)
         memcpy(ids[i], g->items[i]->id, ENVELOPE_ID_LEN);
 
     const struct bytes all = BYTES(ids, g->count * ENVELOPE_ID_LEN);
-    return fence_retry_if_stale(remote_reserve_first(im->settings.remote, im->owner, all, &g->version, err), err);
+    return fence_retry_if_stale(remote_reserve_first(im->settings.remote, g->items[0]->owner, all, &g->version, err),
+                                err);
 }
 
 /* Seals the group's next items with a new plan, and publishes them. The notes are kept in `texts`. */
@@ -378,6 +428,21 @@ static int store_group(struct import *im, struct group *g, struct err *err)
     return 0;
 }
 
+static int store_rest(struct import *im, bool are_keys, struct err *err)
+{
+    for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
+        const bool is_due = item->is_scarce || (!item->is_stored && is_to_store(item));
+        if (is_due && (item->key_copy != NULL) == are_keys)
+            TRY(store_alone(im, item, err));
+    }
+    return 0;
+}
+
+static bool has_room_for(const struct group *g, const struct import_item *item)
+{
+    return g->count == 0 || (g->count < GROUP_MAX && has_owner(item, g->items[0]->owner));
+}
+
 int import_store_all(struct import *im, struct err *err)
 {
     TRY(inherited_confirm(&im->needs_answer, err));
@@ -386,17 +451,15 @@ int import_store_all(struct import *im, struct err *err)
     struct import_item *const end = im->items + im->entries->count;
     for (struct import_item *next = im->items; next < end;) {
         struct group g = {.count = 0};
-        for (; next < end && g.count < GROUP_MAX; next++)
+        for (; next < end && has_room_for(&g, next); next++)
             if (is_in_group(next))
                 g.items[g.count++] = next;
         if (g.count > 0)
             TRY(store_group(im, &g, err));
     }
 
-    for (struct import_item *item = im->items; item < end; item++)
-        if (item->is_scarce || (!item->is_stored && is_to_store(item)))
-            TRY(store_alone(im, item, err));
-    return 0;
+    TRY(store_rest(im, false, err));
+    return store_rest(im, true, err);
 }
 
 void import_store_done(struct import *im)

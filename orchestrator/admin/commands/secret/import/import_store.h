@@ -14,11 +14,13 @@ struct import_item {
     uint64_t version; /* the one that was stored or kept, or 0 */
 
     /* Private. */
-    uint8_t id[ENVELOPE_ID_LEN];
+    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
+    const struct import_item *key_copy; /* for the NAME of a bridge's key: its NAME/ID, if the file has that */
     struct inherited_notice notice;
-    bool is_alone;   /* the name has been used, so it is stored like a single `put` */
-    bool is_scarce;  /* it is kept, but no majority has it yet */
-    bool may_differ; /* one of its versions has other rules than the options name */
+    bool is_looked_up; /* is_alone has been set */
+    bool is_alone;     /* the name has been used, so it is stored like a single `put` */
+    bool is_scarce;    /* it is kept, but no majority has it yet */
+    bool may_differ;   /* one of its versions has other rules than the options name */
 };
 
 struct import {
@@ -38,7 +40,6 @@ struct import {
     struct access_findings readers;    /* from sole_readers_add */
 
     /* Private. */
-    uint8_t owner[ED25519_PUBLIC_LEN];
     size_t total;
     uint64_t progress_ms;
     bool needs_answer; /* one question covers the warnings about all items */
@@ -46,7 +47,8 @@ struct import {
 
 /* Syncs the remote, sets each item's action, and checks that it can be carried out. It stores nothing. Errors:
  * ERR_STALE unless `replaces` is set, if a secret is removed or has other rules than the choices name; ERR_STALE if a
- * secret exists and no flag allows that; and those of put_version_plan and put_version_check_value. */
+ * secret exists and no flag allows that; and those of import_keys_examine, put_version_plan and
+ * put_version_check_value. */
 MUST_CHECK int import_store_check(struct import *im, struct err *err);
 /* Calls inherited_confirm, and carries out the actions. An item that another command has created meanwhile becomes
  * IMPORT_KEEP, which is ERR_STALE unless `keeps` is set. */
