@@ -16,7 +16,7 @@ struct http_reader {
     struct wiped_buf target, body;
     struct wiped_buf headers; /* a line with the name, then a line with the value */
     int error;
-    bool is_in_body, is_complete;
+    bool is_in_body, is_complete, has_expectation;
     uint8_t last_byte;
     bool may_be_list; /* all of the request so far is the beginning of LIST_START */
     size_t list_len;  /* how many bytes of LIST_START it begins with */
@@ -53,10 +53,16 @@ static int on_header_part_end(llhttp_t *parser)
     return on_header_piece(parser, "\n", 1);
 }
 
+/* A client of HTTP/1.0 would take 100 for the final response, so RFC 9110 §10.1.1 has its expectation ignored. */
 static int on_headers(llhttp_t *parser)
 {
     struct http_reader *r = parser->data;
     r->is_in_body = true;
+    r->message.headers = BYTES(r->headers.p, r->headers.len);
+
+    const bool knows_continue = parser->type == HTTP_REQUEST && parser->http_major == 1 && parser->http_minor >= 1;
+    r->has_expectation =
+        knows_continue && http_reader_is_word(http_reader_header(&r->message, "Expect"), "100-continue");
     return HPE_OK;
 }
 
@@ -99,7 +105,6 @@ static int on_complete(llhttp_t *parser)
         r->message.query = target;
     }
 
-    r->message.headers = BYTES(r->headers.p, r->headers.len);
     r->message.body = BYTES(r->body.p, r->body.len);
     r->is_complete = true;
     return HPE_PAUSED;
@@ -202,6 +207,11 @@ int http_reader_feed(struct http_reader *r, struct bytes piece)
     return r->error;
 }
 
+bool http_reader_expects_continue(const struct http_reader *r)
+{
+    return r->has_expectation && !r->is_complete && r->error == 0;
+}
+
 void http_reader_end_of_input(struct http_reader *r)
 {
     if (r->error == 0 && !r->is_complete)
@@ -213,17 +223,28 @@ const struct http_message *http_reader_message(const struct http_reader *r)
     return r->is_complete && r->error == 0 ? &r->message : NULL;
 }
 
+bool http_reader_is_word(struct bytes text, const char *word)
+{
+    return text.len == strlen(word) && (text.len == 0 || strncasecmp((const char *)text.p, word, text.len) == 0);
+}
+
+bool http_reader_next_header(struct cursor *headers, struct bytes *ret_name, struct bytes *ret_value)
+{
+    struct bytes value;
+    if (cursor_line(headers, ret_name) != 0 || cursor_line(headers, &value) != 0)
+        return false;
+
+    while (value.len > 0 && (value.p[value.len - 1] == ' ' || value.p[value.len - 1] == '\t'))
+        value.len--;
+    *ret_value = value;
+    return true;
+}
+
 struct bytes http_reader_header(const struct http_message *m, const char *name)
 {
     struct cursor c = {m->headers};
-    struct bytes field, value;
-    while (cursor_line(&c, &field) == 0 && cursor_line(&c, &value) == 0) {
-        if (field.len != strlen(name) || strncasecmp((const char *)field.p, name, field.len) != 0)
-            continue;
-
-        while (value.len > 0 && (value.p[value.len - 1] == ' ' || value.p[value.len - 1] == '\t'))
-            value.len--;
-        return value;
-    }
+    for (struct bytes field, value; http_reader_next_header(&c, &field, &value);)
+        if (http_reader_is_word(field, name))
+            return value;
     return BYTES_NONE;
 }

@@ -31,6 +31,11 @@ struct http_message {
  * is no such header. */
 struct bytes http_reader_header(const struct http_message *m, const char *name);
 
+/* Takes the next header from a cursor over a message's `headers`. Returns false after the last one. */
+bool http_reader_next_header(struct cursor *headers, struct bytes *ret_name, struct bytes *ret_value);
+/* Compares without regard to case, as HTTP does for the names of headers. */
+bool http_reader_is_word(struct bytes text, const char *word);
+
 struct http_reader;
 
 /* max_len limits the whole input: the first line, the headers and the encoded body. ERR_NOMEM. */
@@ -41,6 +46,9 @@ void http_reader_free(struct http_reader *r); /* r may be NULL */
  *
  * Errors: ERR_FORMAT (not HTTP), ERR_TOO_LONG (still incomplete after max_len bytes), ERR_NOMEM. */
 MUST_CHECK int http_reader_feed(struct http_reader *r, struct bytes piece);
+
+/* Has a request's head arrived with `Expect: 100-continue`, while its body is not complete? */
+bool http_reader_expects_continue(const struct http_reader *r);
 
 /* Reports that the peer has closed the connection. This completes a response whose length was not declared. */
 void http_reader_end_of_input(struct http_reader *r);

@@ -29,7 +29,7 @@ struct client {
     union endpoint socket;
     struct http_reader *reader;
     bool is_head, is_postponed, was_replaced;
-    bool is_large, awaits_turn;
+    bool is_large, awaits_turn, was_continued;
     size_t received_len;  /* of a request that is not complete yet */
     uint64_t since_ms;    /* its arrival, the end of its request, or the start of its response */
     uint64_t patience_ms; /* from then on, until it may be replaced */
@@ -237,7 +237,26 @@ static void on_alloc(uv_handle_t *handle, size_t suggested_len, uv_buf_t *ret)
     *ret = uv_buf_init(c->server->input, sizeof(c->server->input));
 }
 
+/* Nothing has been written to the connection before, so its buffer has room for this line. */
+static bool send_continue(struct client *c)
+{
+    char line[] = "HTTP/1.1 100 Continue\r\n\r\n";
+    const uv_buf_t out = uv_buf_init(line, sizeof(line) - 1);
+    c->was_continued = true;
+    return uv_try_write(&c->socket.stream, &out, 1) == (int)out.len;
+}
+
 static void await_turn(struct client *c);
+
+static void await_rest(struct client *c)
+{
+    const bool needs_continue = !c->was_continued && http_reader_expects_continue(c->reader);
+    const bool is_connected = !needs_continue || send_continue(c);
+    if (!is_connected)
+        close_client(c);
+    else if (c->received_len >= HTTP_REQUEST_MAX && !c->is_large)
+        await_turn(c);
+}
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
 {
@@ -252,8 +271,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     wipe(input->base, (size_t)len);
     c->received_len += (size_t)len;
     if (rc == 0 && request == NULL) {
-        if (c->received_len >= HTTP_REQUEST_MAX && !c->is_large)
-            await_turn(c);
+        await_rest(c);
         return;
     }
 

@@ -280,6 +280,35 @@ static void a_post_is_answered_later(void **state)
                                          "Allow: GET, HEAD, POST\r\nConnection: close\r\n\r\n7\n");
 }
 
+/* Sends the body in two pieces, and returns all that the server has written before the first. */
+static const char *before_the_body(const char *head)
+{
+    static char text[64];
+    const uint64_t id = world.post_id;
+    const int fd = send_request(bytes_str(head));
+    (void)uv_run(&world.loop, UV_RUN_NOWAIT); /* the first turn has only accepted the connection */
+    const ssize_t len = recv(fd, text, sizeof(text) - 1, MSG_DONTWAIT);
+    text[len > 0 ? len : 0] = '\0';
+
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(send(fd, "x", 1, MSG_NOSIGNAL), 1);
+        (void)uv_run(&world.loop, UV_RUN_ONCE);
+    }
+    assert_true(world.post_id != id && world.post_len == 2);
+    http_server_respond(world.server, world.post_id, HTTP_OK, NULL, BYTES_NONE);
+    assert_memory_equal(response_on(fd), "HTTP/1.1 200 ", strlen("HTTP/1.1 200 "));
+    return text;
+}
+
+static void a_client_that_expects_it_is_told_once_to_continue(void **)
+{
+    assert_string_equal(before_the_body("POST / HTTP/1.1\r\nexpect: 100-Continue\r\nContent-Length: 2\r\n\r\n"),
+                        "HTTP/1.1 100 Continue\r\n\r\n");
+    assert_string_equal(before_the_body("POST / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"), "");
+    assert_string_equal(before_the_body("POST / HTTP/1.1\r\nContent-Length: 2\r\n\r\n"), "");
+    assert_status(bytes_str("GET /here HTTP/1.1\r\nExpect: 100-continue\r\n\r\n"), "200 OK");
+}
+
 static void a_new_connection_replaces_the_oldest(void **state)
 {
     int fds[HTTP_CLIENTS_MAX + 1];
@@ -417,6 +446,8 @@ int main(void)
         cmocka_unit_test(other_urls_are_refused),
         cmocka_unit_test_setup_teardown(get_and_head_are_served, start_server, stop_server),
         cmocka_unit_test_prestate_setup_teardown(a_post_is_answered_later, start_server, stop_server, &with_post),
+        cmocka_unit_test_prestate_setup_teardown(a_client_that_expects_it_is_told_once_to_continue, start_server,
+                                                 stop_server, &with_post),
         cmocka_unit_test_prestate_setup_teardown(a_new_connection_replaces_the_oldest, start_server, stop_server,
                                                  &with_post),
         cmocka_unit_test_setup_teardown(an_unusable_address_is_a_configuration_error, start_server, stop_server),
