@@ -5,7 +5,7 @@ import dataclasses
 import itertools
 import math
 import os
-import select
+import selectors
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
@@ -116,10 +116,12 @@ class Request:
         return code == _c.PENDING
 
     def finish(self) -> Result:
-        poll = select.poll()
-        while self.is_pending():
-            poll.register(lib.enf_fd(self.pointer), select.POLLIN)
-            poll.poll()
+        """eventlet and gevent replace DefaultSelector with one that lets their other threads run, and eventlet deletes select.poll."""
+        if self.is_pending():
+            with selectors.DefaultSelector() as selector:
+                selector.register(lib.enf_fd(self.pointer), selectors.EVENT_READ)
+                while self.is_pending():
+                    selector.select()
         return self.result()
 
     async def finish_async(self) -> Result:

@@ -312,6 +312,26 @@ class Python(installation.Installed):
         asyncio.run(main())
         world.until(lambda: descriptors() <= before, 2, "no descriptor stays open")
 
+    def test_green_threads(self):
+        """The second walk hangs, so it ends only if another green thread runs while it waits. A server's descriptors are above 1023."""
+        program = """import os, resource, sys, threading, time, enfilade
+resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
+held = [os.dup(0) for _ in range(1024)]
+cancel = enfilade.Cancel()
+options = enfilade.Options(cancel=cancel, deadline=600, on_visit=lambda _: threading.Timer(0.1, cancel.cancel).start())
+with enfilade.Client(sys.argv[1]) as client:
+    try:
+        print(client.unseal("unlock", options if sys.argv[2:] else None).text())
+    except enfilade.Cancelled:
+        print("cancelled")"""
+        for patch in ("import eventlet; eventlet.monkey_patch()", "import gevent.monkey; gevent.monkey.patch_all()"):
+            for start in (patch, f"from enfilade import Client; {patch}"):  # the second is gunicorn with --preload
+                with self.subTest(start):
+                    command = (sys.executable, "-c", f"{start}\n{program}", self.w.config())
+                    self.assertEqual(must(*command, env=self.env), f"{SECRET.decode()}\n")
+                    with self.last_stage_hangs():
+                        self.assertEqual(must(*command, "hangs", env=self.env), "cancelled\n")
+
     def test_a_forked_child_is_told_and_makes_its_own(self):
         program = """import os, sys, enfilade
 client = enfilade.Client(sys.argv[1])
