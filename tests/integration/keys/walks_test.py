@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -199,10 +200,12 @@ class Module(Case):
             pkcs11-tool --module {MODULE} --sign -m ECDSA --id {b'tls'.hex()} -i digest -o long.sig --signature-format openssl
             openssl dgst -sha384 -verify tls.pem -signature long.sig message""")
 
+    def server_env(self):
+        return {**w.env, "ENFILADE_CONFIG": str(w.config()), "OPENSSL_CONF": str(w.dir / "openssl.cnf")}
+
     def serve(self, *command):
-        env = {**w.env, "ENFILADE_CONFIG": str(w.config()), "OPENSSL_CONF": str(w.dir / "openssl.cnf")}
         with open(w.dir / "server.log", "wb") as log:
-            server = subprocess.Popen(command, env=env, cwd=w.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            server = subprocess.Popen(command, env=self.server_env(), cwd=w.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.addCleanup(server.wait, LONG_S)
         self.addCleanup(server.terminate)
 
@@ -239,13 +242,40 @@ class Module(Case):
 
     @unittest.skipUnless(shutil.which("nginx", path="/usr/sbin"), "nginx is not installed")
     def test_nginx_loads_the_key_and_then_forks(self):
+        self.serve(*self.nginx("daemon off;"))
+        self.handshakes()
+
+    @unittest.skipUnless(shutil.which("nginx", path="/usr/sbin"), "nginx is not installed")
+    def test_a_new_nginx_takes_over_from_a_running_one(self):
+        """nginx does that only as a daemon, and gives the new program only the variables that its configuration names."""
+        def master(name="nginx.pid"):
+            try:
+                return int((w.dir / name).read_text() or 0)
+            except FileNotFoundError:
+                return 0
+
+        def stop(pid):
+            os.kill(pid, signal.SIGQUIT)
+            until(lambda: pid not in (master(), master("nginx.pid.oldbin")), 10, "nginx has ended")
+
+        with open(w.dir / "server.log", "wb") as log:
+            subprocess.run(self.nginx("daemon on;"), env=self.server_env(), cwd=w.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=True)
+        old = until(master, 10, "nginx has started")
+        try:
+            os.kill(old, signal.SIGUSR2)
+            self.addCleanup(stop, until(lambda: {master()} - {0, old}, 5, "the new nginx has started").pop())
+        finally:
+            stop(old)
+        self.assertIn(b" 200 ", self.get())
+
+    def nginx(self, daemon):
+        """Writes the README's configuration, and returns the command."""
         shown = example("A TLS server", "nginx")
         folders = "".join(f"{kind}_temp_path tmp;\n" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         shown = shown.replace("listen 443 ssl;", f"listen {w.address('n9')}:8443 ssl; ssl_protocols TLSv1.2 TLSv1.3; return 200 $pid;")
-        head = f"daemon off; worker_processes 2; pid nginx.pid; error_log stderr; user {pathlib.Path(w.dir).owner()}; events {{}}\n"
+        head = f"{daemon} worker_processes 2; pid nginx.pid; error_log stderr; user {pathlib.Path(w.dir).owner()}; events {{}}\n"
         (w.dir / "nginx.conf").write_text(head + shown.replace("http {", f"http {{ access_log off;\n{folders}"))
-        self.serve("/usr/sbin/nginx", "-p", w.dir, "-c", "nginx.conf", "-e", "stderr")
-        self.handshakes()
+        return "/usr/sbin/nginx", "-p", w.dir, "-c", "nginx.conf", "-e", "stderr"
 
 
 class Self(Case):
