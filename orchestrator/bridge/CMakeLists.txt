@@ -11,7 +11,7 @@ add_custom_command(OUTPUT ${generated} DEPENDS kms.proto VERBATIM
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/kms.pb-c.c PROPERTIES COMPILE_OPTIONS -w)
 
 add_library(enf_bridge STATIC grpc_session.c kms_api.c vault_api.c vault_call.c vault_kv.c vault_system.c vault_transit.c
-                              wrapping_key.c ${generated})
+                              vault_unsupported.c wrapping_key.c ${generated})
 target_link_libraries(enf_bridge PUBLIC enf_http enf_documents PkgConfig::JANSSON PRIVATE enf_fields PkgConfig::NGHTTP2 PkgConfig::PROTOBUFC)
 if(FUZZ)
   target_compile_options(enf_bridge PRIVATE -fsanitize=fuzzer-no-link)

@@ -103,6 +103,8 @@ static int unwrap(struct kms_api *api, const Kms__DecryptRequest *request, struc
     struct wrapping_key_id id;
     if (wrapping_key_parse_full_name(view(request->key_id), api->key, &id) != 0)
         return err_set(err, ERR_USAGE, "the data was not encrypted with the --key of this bridge");
+    if (request->n_annotations > 0) /* the caller would take them to be authenticated with the ciphertext */
+        return err_set(err, ERR_USAGE, "the data has annotations, which enfilade-bridge neither writes nor checks");
     if (request->ciphertext.len > KMS_CIPHERTEXT_MAX)
         return err_set(err, ERR_USAGE, "the ciphertext may have up to %u bytes", KMS_CIPHERTEXT_MAX);
 

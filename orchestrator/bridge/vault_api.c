@@ -6,6 +6,7 @@
 #include "orchestrator/bridge/vault_kv.h"
 #include "orchestrator/bridge/vault_system.h"
 #include "orchestrator/bridge/vault_transit.h"
+#include "orchestrator/bridge/vault_unsupported.h"
 
 #define PURPOSE "enfilade-bridge only encrypts, decrypts and reads secrets"
 
@@ -21,24 +22,27 @@ static const struct route {
     enum path_kind kind;
     bool is_write;
     int (*handle)(struct vault_call *c, struct err *err);
+    const char *parameter; /* the one that the handler reads from the query, or NULL */
 } routes[] = {
-    {"sys/health", PATH_PUBLIC, false, vault_system_health},
-    {"sys/seal-status", PATH_PUBLIC, false, vault_system_seal_status},
-    {"sys/init", PATH_PUBLIC, false, vault_system_init},
-    {"sys/leader", PATH_PUBLIC, false, vault_system_leader},
-    {"auth/token/lookup-self", PATH_WHOLE, false, vault_system_look_up_token},
-    {"auth/token/renew-self", PATH_WHOLE, true, vault_system_renew_token},
-    {"auth/token/create", PATH_WHOLE, true, vault_system_create_token},
-    {"sys/mounts", PATH_WHOLE, false, vault_system_list_mounts},
-    {"sys/mounts/", PATH_PREFIX, false, vault_system_describe_mount},
-    {"sys/internal/ui/mounts", PATH_WHOLE, false, vault_system_list_ui_mounts},
-    {"sys/internal/ui/mounts/", PATH_PREFIX, false, vault_system_describe_mount},
-    {"encrypt/", PATH_IN_MOUNT, true, vault_transit_encrypt},
-    {"decrypt/", PATH_IN_MOUNT, true, vault_transit_decrypt},
-    {"rewrap/", PATH_IN_MOUNT, true, vault_transit_rewrap},
-    {"keys/", PATH_IN_MOUNT, false, vault_transit_describe_key},
-    {"data/", PATH_IN_MOUNT, false, vault_kv_read},
-    {"metadata/", PATH_IN_MOUNT, false, vault_kv_describe},
+    {"sys/health", PATH_PUBLIC, false, vault_system_health, NULL},
+    {"sys/seal-status", PATH_PUBLIC, false, vault_system_seal_status, NULL},
+    {"sys/init", PATH_PUBLIC, false, vault_system_init, NULL},
+    {"sys/leader", PATH_PUBLIC, false, vault_system_leader, NULL},
+    {"auth/token/lookup-self", PATH_WHOLE, false, vault_system_look_up_token, NULL},
+    {"auth/token/renew-self", PATH_WHOLE, true, vault_system_renew_token, NULL},
+    {"auth/token/create", PATH_WHOLE, true, vault_system_create_token, NULL},
+    {"sys/mounts", PATH_WHOLE, false, vault_system_list_mounts, NULL},
+    {"sys/mounts/", PATH_PREFIX, false, vault_system_describe_mount, NULL},
+    {"sys/internal/ui/mounts", PATH_WHOLE, false, vault_system_list_ui_mounts, NULL},
+    {"sys/internal/ui/mounts/", PATH_PREFIX, false, vault_system_describe_mount, NULL},
+    {"encrypt/", PATH_IN_MOUNT, true, vault_transit_encrypt, NULL},
+    {"decrypt/", PATH_IN_MOUNT, true, vault_transit_decrypt, NULL},
+    {"rewrap/", PATH_IN_MOUNT, true, vault_transit_rewrap, NULL},
+    {"datakey/plaintext/", PATH_IN_MOUNT, true, vault_transit_plain_data_key, NULL},
+    {"datakey/wrapped/", PATH_IN_MOUNT, true, vault_transit_wrapped_data_key, NULL},
+    {"keys/", PATH_IN_MOUNT, false, vault_transit_describe_key, NULL},
+    {"data/", PATH_IN_MOUNT, false, vault_kv_read, "version"},
+    {"metadata/", PATH_IN_MOUNT, false, vault_kv_describe, NULL},
 };
 
 static bool has_path(const struct route *r, const struct http_message *request, struct bytes *ret_rest)
@@ -98,6 +102,10 @@ static int dispatch(struct vault_call *c, struct err *err)
     if (!has_method(route, c->request))
         return err_set(err, ERR_USAGE, "unsupported operation: " PURPOSE ", and does not serve this method for %.*s",
                        VAULT_SHOWN(c->request->path));
+
+    /* The public answers hold nothing to protect, and health checks send many parameters about a cluster's servers. */
+    if (route->kind != PATH_PUBLIC)
+        TRY(vault_unsupported_check(c->request, route->parameter, err));
     return route->handle(c, err);
 }
 

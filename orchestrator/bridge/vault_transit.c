@@ -8,12 +8,14 @@
 #include "orchestrator/fields/fields.h"
 #include <inttypes.h>
 #include <openssl/evp.h>
+#include <openssl/rand.h>
 #include <stdio.h>
 #include <string.h>
 
 #define CIPHERTEXT_PREFIX "vault:v"
 #define KEY_TYPE "aes256-gcm96"
 #define TEXT_MAX (2 * VAULT_PLAINTEXT_MAX) /* of one input in base64 */
+#define DATA_KEY_BITS 256u                 /* unless the client chooses */
 
 /* A batch or a rewrap may need several keys, which need not be in memory at the same time. So while a request waits for
  * a walk, it saves its results so far, then the plaintext if there is one, and then this struct. */
@@ -26,19 +28,22 @@ struct progress {
 
 struct transit {
     struct vault_call *call;
-    const char *parameter; /* the member that has the input */
+    const char *parameter; /* the member that has the input, or NULL for a data key */
     /* Converts `text`, and writes the members of the result. After an error it has written nothing. */
     int (*convert)(struct transit *t, struct err *err);
     const char *key;                /* the name of the secret */
     uint8_t *text, *plain, *cipher; /* each has room for the longest input and the overhead */
     size_t text_len;
+    uint64_t least_version; /* of the key that encrypts, for this input */
     struct progress progress;
 };
 
 /* The members of a request, or of an item in a batch. `raw` is empty for one that is absent. */
 struct parameters {
-    struct field input, reference, batch, partial_code;
+    struct field input, reference, batch, partial_code, key_version, bits;
 };
+
+static int rewrap_text(struct transit *t, struct err *err);
 
 static const char *find_key(const struct vault_call *c)
 {
@@ -56,12 +61,9 @@ static uint64_t version_of(const struct wrapping_key_id *id)
 
 /* ---- parameters */
 
-/* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL.
- * A client may send back the results of an encryption as they are, with their key_version. */
-static bool has_no_effect(const struct transit *t, const struct field *f)
+/* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL. */
+static bool has_no_effect(const struct field *f)
 {
-    if (str_equal(f->key, "key_version") && str_equal(t->parameter, "ciphertext"))
-        return true;
     if (str_equal(f->key, "name") || str_equal(f->key, "requestOptions"))
         return true;
     if (str_equal(f->key, "type") && bytes_is(f->raw, "\"" KEY_TYPE "\""))
@@ -69,8 +71,13 @@ static bool has_no_effect(const struct transit *t, const struct field *f)
     return f->kind == FIELD_NULL || bytes_is(f->raw, "false") || bytes_is(f->raw, "\"\"") || bytes_is(f->raw, "0");
 }
 
+/* A client may send back the results of an encryption as they are, with their key_version. */
 static struct field *place_of(const struct transit *t, const struct field *f, bool is_item, struct parameters *p)
 {
+    if (t->parameter == NULL)
+        return str_equal(f->key, "bits") ? &p->bits : NULL;
+    if (str_equal(f->key, "key_version") && str_equal(t->parameter, "ciphertext"))
+        return &p->key_version;
     if (str_equal(f->key, t->parameter))
         return &p->input;
     if (is_item)
@@ -93,14 +100,24 @@ static int read_parameters(const struct transit *t, struct fields members, bool 
             rc = err_set(err, ERR_USAGE, "the parameter '%s' is given twice", f.key);
         else if (place != NULL)
             *place = f;
-        else if (!has_no_effect(t, &f))
+        else if (!has_no_effect(&f))
             rc = err_set(err, ERR_USAGE, "enfilade-bridge does not support the parameter '%s' with this value", f.key);
     }
 
-    if (rc == 0 && p->batch.raw.len == 0 && p->input.kind != FIELD_STRING)
+    const bool has_input = t->parameter == NULL || p->batch.raw.len > 0 || p->input.kind == FIELD_STRING;
+    if (rc == 0 && !has_input)
         return err_set(err, ERR_USAGE, "%s must be a JSON object with the string '%s'",
                        is_item ? "each item" : "the body", t->parameter);
     return rc;
+}
+
+/* The `vault` command sends numbers as strings. *value stays as it is if the member is absent or null. */
+static int read_number(const struct field *f, uint64_t *value, struct err *err)
+{
+    if (f->raw.len == 0 || f->kind == FIELD_NULL)
+        return 0;
+    const struct bytes digits = f->kind == FIELD_STRING ? BYTES(f->raw.p + 1, f->raw.len - 2) : f->raw;
+    return vault_call_number(digits, f->key, value, err);
 }
 
 /* The program `base64` writes line ends, and Vault ignores them. JSON escapes them, so each is a piece of its own. */
@@ -129,10 +146,18 @@ static int make_room(struct transit *t, size_t longest_len)
     return 0;
 }
 
-static int convert(struct transit *t, const struct field *input, struct err *err)
+/* `outer` has the members of the whole request, which are the same as `p` outside a batch. */
+static int convert(struct transit *t, const struct parameters *outer, const struct parameters *p, struct err *err)
 {
+    uint64_t outer_version = 0, version = 0;
+    if (t->convert == rewrap_text) {
+        TRY(read_number(&outer->key_version, &outer_version, err));
+        TRY(read_number(&p->key_version, &version, err));
+    }
+    t->least_version = max_u64(outer_version, version);
+
     t->text_len = 0;
-    TRY(field_write(input, on_text, t, err));
+    TRY(field_write(&p->input, on_text, t, err));
     if (t->text_len > TEXT_MAX)
         return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
     return t->convert(t, err);
@@ -160,6 +185,13 @@ static int encrypt_plain(struct transit *t, size_t len, struct err *err)
 {
     struct wrapping_key_id id;
     TRY(wrapping_key_encrypt(&t->call->api->source, t->key, BYTES(t->plain, len), &id, t->cipher, err));
+
+    /* Whoever rewraps to a new version may remove the old key next, so it must not be used once more. */
+    if (version_of(&id) < t->least_version)
+        return err_set(err, ERR_USAGE,
+                       "key_version is %" PRIu64 ", but enfilade-bridge has version %" PRIu64
+                       " of this key. After a rotation, try again in a minute. Otherwise leave key_version out",
+                       t->least_version, version_of(&id));
 
     vault_call_printf(t->call, "\"ciphertext\":\"" CIPHERTEXT_PREFIX "%s:", id.text);
     vault_call_base64(t->call, BYTES(t->cipher, len + WRAPPING_KEY_OVERHEAD));
@@ -191,14 +223,18 @@ static int encrypt_text(struct transit *t, struct err *err)
     return encrypt_plain(t, len, err);
 }
 
+static void put_plain(struct transit *t, size_t len)
+{
+    vault_call_printf(t->call, "\"plaintext\":\"");
+    vault_call_base64(t->call, BYTES(t->plain, len));
+    vault_call_printf(t->call, "\"");
+}
+
 static int decrypt_text(struct transit *t, struct err *err)
 {
     size_t len = 0;
     TRY(decrypt_to_plain(t, &len, err));
-
-    vault_call_printf(t->call, "\"plaintext\":\"");
-    vault_call_base64(t->call, BYTES(t->plain, len));
-    vault_call_printf(t->call, "\"");
+    put_plain(t, len);
     return 0;
 }
 
@@ -251,7 +287,7 @@ static void begin_or_resume(struct transit *t, const char *beginning)
 /* ---- batches */
 
 /* Writes the item's result or error. Returns 0, or SECRET_PENDING without having written anything. */
-static int answer_item(struct transit *t, const struct field *item)
+static int answer_item(struct transit *t, const struct parameters *outer, const struct field *item)
 {
     struct vault_call *c = t->call;
     struct progress *progress = &t->progress;
@@ -262,7 +298,7 @@ static int answer_item(struct transit *t, const struct field *item)
 
     int rc = read_parameters(t, item->kind == FIELD_OBJECT ? fields_inside(item) : (struct fields){0}, true, &p, &err);
     if (rc == 0)
-        rc = convert(t, &p.input, &err);
+        rc = convert(t, outer, &p, &err);
     if (rc == SECRET_PENDING) {
         c->out.len = len_before;
         return rc;
@@ -310,7 +346,7 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
     for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++) {
         if (i == progress->done_count)
-            TRY(answer_item(t, &item));
+            TRY(answer_item(t, p, &item));
         if (t->convert == encrypt_text && c->out.len > VAULT_ENCRYPTED_MAX)
             return err_set(err, ERR_USAGE, "the results of a batch may have up to %zu bytes; send several batches",
                            VAULT_ENCRYPTED_MAX);
@@ -325,25 +361,35 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
 
 /* ---- handlers */
 
-static int answer(struct transit *t, struct err *err)
+/* A data key needs no parameters, and clients then send no body, or JSON's null. */
+static int read_request(struct transit *t, struct parameters *p, struct err *err)
 {
-    struct vault_call *c = t->call;
-    struct fields members;
-    struct parameters p = {0};
-
+    const struct vault_call *c = t->call;
     t->key = find_key(c);
     if (t->key == NULL)
         return err_set(err, ERR_POLICY, "enfilade-bridge was not started with --key %.*s", VAULT_SHOWN(c->path));
 
-    if (fields_init(&members, c->request->body, NULL) != 0)
+    const struct bytes body = c->request->body;
+    const bool is_absent = body.len == 0 || bytes_is(body, "null") || bytes_is(body, "null\n");
+    struct fields members;
+    if (fields_init(&members, body, NULL) != 0)
         members = (struct fields){0};
-    TRY(read_parameters(t, members, false, &p, err));
+    if (t->parameter == NULL && !is_absent && members.kind != FIELD_OBJECT)
+        return err_set(err, ERR_USAGE, "the body must be empty, or a JSON object");
+    return read_parameters(t, members, false, p, err);
+}
+
+static int answer(struct transit *t, struct err *err)
+{
+    struct vault_call *c = t->call;
+    struct parameters p = {0};
+    TRY(read_request(t, &p, err));
     if (p.batch.raw.len > 0)
         return answer_batch(t, &p, err);
 
     TRY(make_room(t, p.input.raw.len));
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{");
-    TRY(convert(t, &p.input, err));
+    TRY(convert(t, &p, &p, err));
     vault_call_printf(c, "}}");
     return 0;
 }
@@ -370,6 +416,49 @@ int vault_transit_decrypt(struct vault_call *c, struct err *err)
 int vault_transit_rewrap(struct vault_call *c, struct err *err)
 {
     return answer_or_save((struct transit){.call = c, .parameter = "ciphertext", .convert = rewrap_text}, err);
+}
+
+/* While it waits for a walk, it keeps nothing, and makes another key afterwards. */
+static int make_data_key(struct transit *t, bool is_shown, struct err *err)
+{
+    struct parameters p = {};
+    uint64_t bits = DATA_KEY_BITS;
+    TRY(read_request(t, &p, err));
+    TRY(read_number(&p.bits, &bits, err));
+    if (bits != 128 && bits != 256 && bits != 512)
+        return err_set(err, ERR_USAGE, "bits must be 128, 256 or 512");
+
+    const size_t len = bits / 8;
+    TRY(make_room(t, len));
+    if (RAND_priv_bytes(t->plain, (int)len) != 1)
+        return err_set(err, ERR_INTERNAL, "the random generator has failed");
+
+    vault_call_printf(t->call, "{" VAULT_BEFORE_DATA "{");
+    TRY(encrypt_plain(t, len, err));
+    if (is_shown) {
+        vault_call_printf(t->call, ",");
+        put_plain(t, len);
+    }
+    vault_call_printf(t->call, "}}");
+    return 0;
+}
+
+static int answer_data_key(struct vault_call *c, bool is_shown, struct err *err)
+{
+    struct transit t = {.call = c};
+    const int rc = make_data_key(&t, is_shown, err);
+    wiped_heap_free(t.text);
+    return rc;
+}
+
+int vault_transit_plain_data_key(struct vault_call *c, struct err *err)
+{
+    return answer_data_key(c, true, err);
+}
+
+int vault_transit_wrapped_data_key(struct vault_call *c, struct err *err)
+{
+    return answer_data_key(c, false, err);
 }
 
 /* An id begins with the day on which its key was made. Returns 0 if it does not. */

@@ -13,6 +13,9 @@
 MUST_CHECK int vault_transit_encrypt(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_decrypt(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_rewrap(struct vault_call *c, struct err *err);
+/* These answer with the ciphertext of a new random key, and the first also with that key. */
+MUST_CHECK int vault_transit_plain_data_key(struct vault_call *c, struct err *err);
+MUST_CHECK int vault_transit_wrapped_data_key(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_describe_key(struct vault_call *c, struct err *err);
 
 #endif

@@ -73,6 +73,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
          .body = bytes_str("{\"plaintext\":\"\"}")},
         {.method = HTTP_METHOD_PUT, .path = bytes_str("/v1/m/encrypt/k"), .body = input},
         {.method = HTTP_METHOD_PUT, .path = bytes_str("/v1/m/decrypt/k"), .body = input},
+        {.method = HTTP_METHOD_PUT, .path = bytes_str("/v1/m/datakey/plaintext/k"), .body = input},
+        {.method = HTTP_METHOD_GET, .path = bytes_str("/v1/m/data/k"), .query = input},
         {.method = HTTP_METHOD_PUT, .path = bytes_str("/v1/m/rewrap/k"), .body = input}};
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
         check(&api, &fixed[i], input);

@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 KEY, OTHER = "shop/k", "shop/other"
 ENCRYPT, DECRYPT = f"/v1/transit/encrypt/{KEY}", f"/v1/transit/decrypt/{KEY}"
+DATA_KEY = "/v1/transit/datakey"
 HELLO = {"plaintext": "aGVsbG8="}
 TOKEN = "0123456789abcdef0123"
 NOBODY = 65534
@@ -111,6 +112,45 @@ class Api(unittest.TestCase):
             with self.subTest(f"{method} {path}"):
                 self.refused(bridge.ask(method, f"/v1/{path}"), 400, why)
 
+    def test_a_protection_that_is_not_given_is_refused(self):
+        self.site.put("shop/guarded", b"hunter2")
+        bridge = self.start("--secret", "shop/guarded")
+        item = {"ciphertext": bridge.encrypt(KEY, b"hello")}
+        requests = [("GET", "/v1/secret/data/shop/guarded", None), ("PUT", DECRYPT, item), ("PUT", ENCRYPT, HELLO),
+                    ("PUT", f"/v1/transit/rewrap/{KEY}", item), ("GET", "/v1/auth/token/lookup-self", None), ("PUT", "/v1/auth/token/renew-self", {})]
+        harmless = {"X-Vault-Namespace": "", "x-vault-namespace": "root", "X-Vault-Wrap-TTL": "0", "X-Vault-Request": "true", "X-Request-Id": "7"}
+        for method, path, body in (*requests, ("PUT", f"{DATA_KEY}/plaintext/{KEY}", {})):
+            for name in ("wrap-ttl", "Wrap-Format", "NAMESPACE", "MFA", "Index", "Inline-Auth-Path", "Recover-Snapshot-Id", "Of-A-Later-Release"):
+                status, answer = bridge.ask(method, path, body, harmless | {f"X-Vault-{name}": "60"})
+                self.assertEqual((status, list(answer)), (400, ["errors"]), (path, name))
+            for query in ("context=eA==", "read_snapshot_id=1", "help=1", "list=false&%76ersion=7"):
+                self.assertEqual(bridge.ask(method, f"{path}?{query}", body)[0], 400, (path, query))
+            self.assertEqual(bridge.ask(method, path, body, harmless)[0], 200, path)
+        self.assertEqual(bridge.ask("GET", "/v1/sys/health?standbyok=true", None, {"X-Vault-Namespace": "shop"})[0], 200)
+
+    def test_a_rewrap_uses_no_older_key_than_was_asked_for(self):
+        bridge, rewrap = self.start(), f"/v1/transit/rewrap/{KEY}"
+        item = {"ciphertext": bridge.encrypt(KEY, b"hello")}
+        for version, status in ((2, 400), ("2", 400), (1, 200), (0, 200), (None, 200)):
+            asked = {"key_version": version}
+            for body in (item | asked, {"batch_input": [item | asked]}, {"batch_input": [item]} | asked):
+                answer = bridge.ask("PUT", rewrap, body)
+                self.assertEqual((answer[0], "vault:v" in json.dumps(answer[1])), (status, status == 200), body)
+
+    def test_data_keys(self):
+        bridge, keys = self.start("--hold", "0"), []  # so each request waits for a walk
+        for body, length in ((b"", 32), (b"null\n", 32), ({"context": ""}, 32), ({"bits": 128}, 16), ({"bits": "512"}, 64)):
+            plain, wrapped = (bridge.ask("POST", f"{DATA_KEY}/{kind}/{KEY}", body)[1]["data"] for kind in ("plaintext", "wrapped"))
+            keys += [bridge.decrypt(KEY, answer["ciphertext"]) for answer in (plain, wrapped)]
+            self.assertEqual((base64.b64decode(plain["plaintext"]), set(wrapped)), (keys[-2], {"ciphertext", "key_version"}))
+            self.assertEqual([len(key) for key in keys[-2:]], [length] * 2)
+        self.assertEqual(len({key[-8:] for key in keys}), len(keys))
+
+        for body in ({"bits": 0}, {"bits": 192}, {"bits": 2**64 + 256}, {"bits": [256]}, {"context": "eA=="}, {"associated_data": "eA=="},
+                     {"nonce": "eA=="}, {"key_version": 2}, {"batch_input": [{}]}, HELLO, b"context=eA", b'{"context": "eA=="'):
+            self.assertEqual(bridge.ask("POST", f"{DATA_KEY}/plaintext/{KEY}", body)[0], 400, body)
+        self.assertEqual(bridge.ask("POST", f"{DATA_KEY}/plaintext/{OTHER}")[0], 403)
+
     def test_bad_requests(self):
         self.site.put("shop/password", b"hunter2")
         bridge = self.start("--key", OTHER, "--key", "shop/password")
@@ -152,7 +192,7 @@ class Api(unittest.TestCase):
             return (answer["data"]["data"], answer["data"]["metadata"]["version"]) if status == 200 else (status, answer)
         fields = {"user": "u", "port": 5}
         self.assertEqual([read("shop/object"), read("1"), read("1?version=2")], [(fields, 1), (fields, 2), (fields, 2)])
-        self.assertTrue(read("1?x=y&version=1") == ({"data": large}, 1))
+        self.assertTrue(read("1?list=false&version=1") == ({"data": large}, 1))
         for path, status, why in (("1?version=3", 404, "no version 3"), ("1?version=-1", 400, "number"), ("shop/binary", 500, "UTF-8"),
                                   ("shop/absent", 404, "shop/absent"), ("shop/text", 404, "--secret shop/text"), (KEY, 404, "--secret"),
                                   (OTHER, 403, "never reveals"), ("copy", 403, "never reveals")):
@@ -364,6 +404,7 @@ class Api(unittest.TestCase):
         wrapped = grpc.call("Encrypt", b"p" * 996, b"uid", b"an unknown field")
         self.assertEqual((wrapped[2], AESGCM(self.key).decrypt(wrapped[1][:12], wrapped[1][12:], KEY.encode())), (key_id, b"p" * 996))
         self.assertEqual((grpc.call("Decrypt", wrapped[1], b"uid", key_id), bridge.walks(KEY)), ({1: b"p" * 996}, 1))
+        self.assertIsNone(grpc.call("Decrypt", wrapped[1], b"uid", key_id, bridges.message(b"tenant.example", b"shop")[5:]))
         for method, body, expected in (
                 ("Status", bridges.message(), "grpc-status: 0"), ("Encrypt", bridges.message(b"p" * 997), "grpc-status: 3.*996"),
                 ("Decrypt", bridges.message(wrapped[1][:-1], b"", key_id), "grpc-status: 3.*altered"),

@@ -18,6 +18,7 @@ except ImportError:
     installed.missing("python3-hvac")
 
 VAULT, TOFU, NODE = installed.require("vault"), installed.require("tofu"), installed.require("node")
+CURL, JAVA = installed.require("curl"), installed.require("java")
 PROVIDERS, NODE_MODULES = installed.CONDA / "plugins", installed.CONDA / "lib/node_modules"
 if not (PROVIDERS / "registry.terraform.io/hashicorp/vault").is_dir():
     installed.missing("terraform-provider-vault")
@@ -150,6 +151,12 @@ class Clients(unittest.TestCase):
             self.assertEqual(*(answer["data"]["batch_results"][:3] for answer in answers))
         self.compare("PUT", REWRAP, {"batch_input": ours}, real_body={"batch_input": theirs})
 
+    def compare_data_keys(self):
+        for body in (None, {"bits": 128}, {"bits": "512"}, {"bits": 100}):
+            self.compare("PUT", "transit/datakey/wrapped/k", body)
+        answers = self.compare("PUT", "transit/datakey/plaintext/k", differs={"data.plaintext"})
+        self.assertEqual(*({name: len(str(value)) for name, value in answer["data"].items() if name != "ciphertext"} for answer in answers))
+
     def compare_refusals(self):
         """The bridge uses Vault's words, but always the status 400."""
         for method, path, words in (("POST", "transit/absent/k", "unsupported path"), ("DELETE", ENCRYPT, "unsupported operation")):
@@ -176,6 +183,7 @@ class Clients(unittest.TestCase):
         self.compare_renewal()
         self.compare_mounts_and_metadata()
         self.compare_transit()
+        self.compare_data_keys()
         self.compare_refusals()
         self.import_from_vault()
 
@@ -195,6 +203,23 @@ class Clients(unittest.TestCase):
         self.assertRegex(self.vault("kv", "get", "secret/db"), r"client_id +104567890123456789012\n(.*\n)*ratio +0\.1\n")
         ciphertext = self.vault("write", "-field=ciphertext", ENCRYPT, "plaintext=-", stdin=base64.encodebytes(bytes(100)))
         self.assertEqual(base64.b64decode(ask(self.bridge.address, "PUT", DECRYPT, {"ciphertext": ciphertext})[1]["data"]["plaintext"]), bytes(100))
+
+    def test_the_vault_command_gets_no_value_in_place_of_a_protection(self):
+        self.assertIn("correct horse", self.vault("kv", "get", "secret/db", VAULT_TOKEN=TOKEN))
+        for option in ("-wrap-ttl=60s", "-namespace=staging", "-mfa=totp:123456"):
+            self.assertEqual(self.vault("kv", "get", option, "secret/db", code=2, VAULT_TOKEN=TOKEN), "")
+        self.assertEqual(self.vault("write", "-f", "transit/datakey/plaintext/k", code=2, VAULT_TOKEN=TOKEN, VAULT_WRAP_TTL="1m"), "")
+        self.assertRegex(self.vault("write", "-f", "transit/datakey/plaintext/k", VAULT_TOKEN=TOKEN), r"plaintext +\S{44}\n")
+
+    def test_clients_that_wait_before_they_send_a_body(self):
+        """curl would send it after a second, so it gets longer to wait than to finish."""
+        url, body = f"{self.url}/v1/{ENCRYPT}", '{"plaintext": "aGk="}'
+        curl = [CURL, "-sS", "-H", f"X-Vault-Token: {TOKEN}", "-H", "Expect: 100-continue", "--expect100-timeout", "60", "-m", "30", "-d", body, url]
+        for command in (curl, [JAVA, pathlib.Path(__file__).with_name("Expecting.java"), url, body]):
+            with self.subTest(command[0]):
+                done = world.execute(command, self.env | {"VAULT_TOKEN": TOKEN})
+                self.assertEqual(done.code, 0, done.err)
+                self.assertEqual(ask(self.bridge.address, "PUT", DECRYPT, json.loads(done.out)["data"])[1]["data"], {"plaintext": "aGk="})
 
     def test_vault_agent_renders_a_template(self):
         (self.site.home / "agent.hcl").write_text(f"""
@@ -224,6 +249,8 @@ class Clients(unittest.TestCase):
         self.assertEqual(client.secrets.kv.read_secret_metadata("db")["data"]["current_version"], 1)
         transit = client.secrets.transit
         self.assertEqual(transit.read_key("k")["data"]["type"], "aes256-gcm96")
+        data_key = transit.generate_data_key("k", "plaintext")["data"]
+        self.assertEqual(transit.decrypt_data("k", data_key["ciphertext"])["data"]["plaintext"], data_key["plaintext"])
         results = transit.encrypt_data("k", "", batch_input=[{"plaintext": "YQ=="}, {"plaintext": "Yg==\n"}])["data"]["batch_results"]
         results = transit.decrypt_data("k", "", batch_input=[{"ciphertext": item["ciphertext"]} for item in results])["data"]["batch_results"]
         self.assertEqual([item["plaintext"] for item in results], ["YQ==", "Yg=="])
@@ -254,6 +281,32 @@ class Clients(unittest.TestCase):
         outputs = {name: output["value"] for name, output in json.loads(self.tofu("output", "-json").out).items()}
         self.assertEqual(outputs, {"passwords": ["correct horse"] * 3, "version": 1, "plaintext": "hello",
                                    "created": self.site.secrets("shop/db")[0]["issued"]})
+
+    def test_opentofu_encrypts_its_state(self):
+        site, recipe, project = self.site, bridges.Recipe(self.site, "OpenTofu's state"), self.site.home / "project"
+        recipe.run("enfilade-bridge key", site.owner.env | {"PATH": f"{world.BIN}:{site.env['PATH']}"})
+        recipe.run("openssl rand", self.env)
+        bridge = recipe.start_bridge()
+        self.addCleanup(bridge.stop)
+        project.mkdir()
+        (project / "main.tf").write_text(recipe.block("key_provider") + 'output "greeting" { value = "open sesame" }\n')
+
+        def tofu(*arguments):
+            env = self.env | {"BAO_TOKEN": (site.home / "tofu.token").read_text().strip()}
+            return world.execute([TOFU, *arguments], env, cwd=project)
+
+        done = tofu("apply", "-auto-approve")
+        self.assertEqual(done.code, 0, done.out + done.err)
+        self.assertNotIn("sesame", (project / "terraform.tfstate").read_text())
+
+        old = site.secrets("shop/tofu/")[0]["name"]
+        site.new_key("shop/tofu")
+        bridge.forget()
+        self.assertEqual(tofu("apply", "-refresh-only", "-auto-approve").code, 0)
+        site.owner.run("secret", "rm", old, "--yes")
+        world.until(lambda: world.execute([world.BIN / "enfilade", "secret", "get", old], site.env).code != 0, 15, "the old key is closed")
+        bridge.forget()
+        self.assertEqual(tofu("output", "-raw", "greeting").out, "open sesame")
 
     def test_the_status_does_not_wait_for_the_end_of_an_outage(self):
         bridge = self.site.start("vault", "--socket", "patient", "--key", "shop/k", "--wait", "10m")
