@@ -74,7 +74,16 @@ static void find_usual_rules(const struct listing *l, const struct row *first, s
 
     prefix_policies_open_with_halted(&u->policies, l->remote->shelf);
     const struct document *own = u->prefix != NULL ? prefix_policies_own(&u->policies, u->prefix) : NULL;
-    u->policy = own != NULL ? own->name : first->policy;
+    if (own != NULL) {
+        u->policy = own->name;
+        return;
+    }
+
+    /* If a new name would need --policy, every policy is somebody's choice. */
+    struct named n = {.name = first->name};
+    memcpy(n.owner, first->owner, sizeof(n.owner));
+    if (put_policy_default(l->remote, &n, &u->policy, NULL) != 0)
+        u->policy = "";
 }
 
 /* The policy from before `add --fit` admits the same workloads as the one after it. */
