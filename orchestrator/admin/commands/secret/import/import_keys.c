@@ -3,7 +3,6 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
-#include <openssl/crypto.h>
 #include <stdlib.h>
 
 /* Returns whether `name` is a prefix followed by `rest`. */
@@ -40,7 +39,7 @@ static int check_same_value(const struct entry *e, struct bytes value, const str
     if (!copy->is_empty)
         TRY(entries_value(copy, &other, &len, err));
 
-    if (len == value.len && CRYPTO_memcmp(secret_borrow(other).p, value.p, len) == 0)
+    if (other != NULL && bytes_equal(BYTES(secret_borrow(other).p, len), value))
         return 0;
     return err_set(err, ERR_USAGE,
                    "%s and %s are one key of enfilade-bridge, but lines %zu and %zu give them different values: export "
