@@ -2,6 +2,7 @@
 #include "node/documents/envelope_store.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
+#include "common/documents/envelope_layout.h"
 #include "common/documents/secret_name.h"
 #include "node/documents/late_arrivals.h"
 #include "node/documents/layout_index.h"

@@ -1,7 +1,7 @@
 /* layout_index: seeks once for each layout, so its cost does not depend on the number of envelopes. */
 #include "node/documents/layout_index.h"
 #include "common/base/macros.h"
-#include "node/documents/envelope_layout.h"
+#include "common/documents/envelope_layout.h"
 #include "node/store/store_rows.h"
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/documents/envelope_layout.h"
+#include "common/documents/envelope_layout.h"
 #include "node/documents/envelope_store.h"
 #include "node/sync/feed_items.h"
 #include "tests/lib/papers_case.h"

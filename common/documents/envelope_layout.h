@@ -1,8 +1,8 @@
 /* envelope_layout: hashes an envelope's stages and members, without its shares.
  *
  * Envelopes that were sealed to the same members in the same way have the same layout. This does no I/O. */
-#ifndef ENFILADE_NODE_DOCUMENTS_ENVELOPE_LAYOUT_H
-#define ENFILADE_NODE_DOCUMENTS_ENVELOPE_LAYOUT_H
+#ifndef ENFILADE_DOCUMENTS_ENVELOPE_LAYOUT_H
+#define ENFILADE_DOCUMENTS_ENVELOPE_LAYOUT_H
 
 #include "common/documents/types.h"
 

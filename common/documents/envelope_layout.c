@@ -1,5 +1,5 @@
 /* envelope_layout: encodes and hashes a layout. */
-#include "node/documents/envelope_layout.h"
+#include "common/documents/envelope_layout.h"
 #include "common/base/cleanup.h"
 #include "common/documents/repair.h"
 #include "common/documents/repair_holders.h"
