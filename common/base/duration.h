@@ -10,8 +10,8 @@
 #define DAY_MS (24 * HOUR_MS)
 #define WEEK_MS (7 * DAY_MS)
 
-/* Reads whole numbers with the units d, h, m and s, largest first, such as "90m" or "1h30m". "0" needs no unit. Each
- * number may be up to ten million. ERR_FORMAT. */
+/* Reads whole numbers with the units y (365 days), mo (30 days), w, d, h, min or m, and s, largest first, such as "6mo"
+ * or "1h30m". "0" needs no unit. Each number may be up to ten million, and stand for up to as many days. ERR_FORMAT. */
 MUST_CHECK int duration_parse(const char *text, uint64_t *ret_ms);
 
 #endif

@@ -15,8 +15,8 @@ int moment_refuse_months(const char *text, const char *option, struct err *err)
     const unsigned long count = strtoul(text, &unit, 10);
     if (strcmp(unit, "m") != 0 || count < 1 || count > MONTHS_MAX)
         return 0;
-    return err_set(err, ERR_USAGE, "%s: %s could mean months or minutes. Write %lud for months, or %lus for minutes",
-                   option, text, count * 30, count * 60);
+    return err_set(err, ERR_USAGE, "%s: %s could mean months or minutes. Write %lumo for months, or %lumin for minutes",
+                   option, text, count, count);
 }
 
 int moment_parse(const char *text, const char *option, uint64_t now_ms, bool is_end, uint64_t *ret_ms, struct err *err)
@@ -36,10 +36,10 @@ int moment_parse(const char *text, const char *option, uint64_t now_ms, bool is_
 
     uint64_t age_ms = 0;
     if (duration_parse(text, &age_ms) != 0 || age_ms == 0)
-        return err_set(
-            err, ERR_USAGE,
-            "%s: '%s' is not a time; write it like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option,
-            text);
+        return err_set(err, ERR_USAGE,
+                       "%s: '%s' is not a time; write it like 2026-12-24, 2026-12-24T19:00:00Z, or as an age such as "
+                       "30min, 7d, 1w, 6mo or 1y",
+                       option, text);
     *ret_ms = age_ms < now_ms ? now_ms - age_ms : 0;
     return 0;
 }

@@ -114,7 +114,8 @@ int cli_span(const char *text, const char *option, uint64_t *ret_ms, struct err 
 {
     uint64_t ms = 0;
     if (duration_parse(text, &ms) != 0 || ms == 0)
-        return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration such as 30d, 12h, 1h30m or 20s", option, text);
+        return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration such as 20s, 30min, 1h30m, 30d, 1w, 6mo or 1y",
+                       option, text);
     *ret_ms = ms;
     return 0;
 }

@@ -189,9 +189,16 @@ static void durations_may_have_several_units(void **state)
                 {"1h30m", 5400},
                 {"1h05m0s", 3900},
                 {"2d3s", 172803},
+                {"30min", 1800},
+                {"1h30min5s", 5405},
+                {"1w", 7 * 86400},
+                {"6mo", 180 * 86400},
+                {"1y", 365 * 86400},
+                {"1y1mo1w1d1m", 403 * 86400 + 60},
                 {"10000000d", UINT64_C(864000000000)}};
-    static const char *const bad[] = {"",    "5",   "h",   "1h30",   "30m1h", "1h1h",      "1.5h",
-                                      "-1s", "+1s", " 1s", "1h 30m", "5ms",   "10000001s", "18446744073709551617s"};
+    static const char *const bad[] = {"",       "5",    "h",    "1h30",   "30m1h", "1h1h",      "1.5h",
+                                      "-1s",    "+1s",  " 1s",  "1h 30m", "5ms",   "10000001s", "18446744073709551617s",
+                                      "1m1min", "1d1w", "1mon", "1M",     "1mi",   "10000000y"};
     uint64_t ms = 1;
     (void)state;
     for (size_t i = 0; i < COUNT(good); i++) {

@@ -217,7 +217,7 @@ class Values(unittest.TestCase):
         self.assertIn("could mean months", self.imported("lasting", "A=1\n", "--expires", "6m", code=2).err)
         self.assertIn("could mean months", self.owner("audit", "report", "--since", "1m", code=2).err)
 
-        for span in (*re.findall(r"\b\d+[ds]\b", refused.err), "37m", "1h30m"):
+        for span in (*re.findall(r"\b\d+(?:mo|min)\b", refused.err), "1w", "1y", "37m", "1h30m"):
             self.put("lasting", span.encode(), "--expires", span, "--earlier", "keep")
         self.assertEqual(self.workload("open", "shop/lasting", "--wait=1m").stdout, b"1h30m")
 

@@ -32,7 +32,7 @@ struct publication {
 static int read_options(struct publication *p, struct err *err)
 {
     TRY(cli_value(text_name(p->name, "--name", err), err));
-    TRY(cli_span(p->valid != NULL ? p->valid : VALID_DEFAULT, "--valid", &p->valid_ms, err));
+    TRY(cli_span(p->valid != NULL ? p->valid : VALID_DEFAULT, "valid", &p->valid_ms, err));
     if (p->valid_ms < 2000 || p->valid_ms > ISSUER_KEYS_LIFETIME_MAX_MS)
         return err_set(err, ERR_USAGE, "--valid: must be from 2s to 366d");
 
