@@ -22,6 +22,7 @@ enf_test(bench.pods PYTHON pods_bench.py ARGS --old none --pods 4 --restarting 2
          TIMEOUT 600 ENV METER=$<TARGET_FILE:pkcs11_meter>)
 enf_test(bench.applications PYTHON applications_bench.py ARGS --old none --prefixes 1 LABELS bench TIMEOUT 600)
 enf_test(bench.versions PYTHON versions_bench.py ARGS --old none --prefixes 1 --versions 1 --rounds 1 LABELS bench TIMEOUT 600)
+enf_test(bench.status PYTHON status_bench.py ARGS --prefixes 2 --secrets 2 --rounds 1 --limit inf LABELS bench TIMEOUT 600)
 enf_test(bench.tpm_check PYTHON tpm_check_bench.py ARGS --rounds 1 --slices 4 --workloads LABELS bench TIMEOUT 1800) # may have to build the last release
 if(LONG)
   enf_test(bench.deadlines PYTHON deadlines_bench.py ARGS --rounds 1 LABELS bench TIMEOUT 600 ENV ${LIBRARY})

@@ -113,16 +113,3 @@ int remote_old_workloads_each_of_former_owner(struct remote *r, const char *pref
     }
     return 0;
 }
-
-bool remote_old_workloads_has_former_owner(struct remote *r, uint64_t since_ms)
-{
-    CLEANUP(buf_done) struct buf all;
-    buf_init(&all, r->count * NOTE_MAX);
-    if (read_rows(r, TEAM_ANY_FORMER_OWNER, &all, &(struct err){0}) != 0)
-        return false;
-
-    for (size_t at = 0; at < all.len; at += sizeof(struct row))
-        if (is_since((const struct row *)(all.p + at), since_ms))
-            return true;
-    return false;
-}

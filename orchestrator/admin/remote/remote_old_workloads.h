@@ -9,7 +9,5 @@ typedef void (*remote_old_workloads_visit)(void *arg, const char *name);
  * (remote_explain). */
 MUST_CHECK int remote_old_workloads_each_of_former_owner(struct remote *r, const char *prefix,
                                                          remote_old_workloads_visit visit, void *arg, struct err *err);
-/* Returns whether any workload is known to have opened a former owner's secret since then. */
-bool remote_old_workloads_has_former_owner(struct remote *r, uint64_t since_ms);
 
 #endif

@@ -13,7 +13,6 @@
 #include "orchestrator/admin/remote/remote_consents.h"
 #include "orchestrator/cli/cli.h"
 
-#define SURVEY_SECRETS_MAX 1024u /* if there are more secrets, only the worst are examined */
 #define SURVEY_FINDINGS_MAX 4096u
 #define SURVEY_EXPIRIES_MAX 1024u
 #define SURVEY_TEXT_MAX 512u
@@ -80,6 +79,10 @@ struct survey_secret {
     unsigned copy_count, intended_copy_count; /* of such a value */
     bool has_two_values;                      /* the nodes hold different envelopes under its current version */
     char why[SURVEY_TEXT_MAX];                /* what limits it */
+    /* In a survey's list, the first secret that no roster, policy or root can tell from this one. It may be this one.
+     * A costly question about rules or members is asked only for that. */
+    const struct survey_secret *first_alike;
+    size_t group; /* the number of those secrets' group, which is below secret_count */
 };
 
 struct survey_expiry {
@@ -114,10 +117,10 @@ struct survey {
     char signer[SURVEY_TEXT_MAX]; /* who has the lease at a majority, or "" */
 
     struct survey_secret *secrets; /* the worst first, and the expired ones last */
-    size_t secret_count, secret_total;
+    size_t secret_count;
     uint8_t secrets_digest[HASH_LEN]; /* changes with any current version */
     size_t withdrawn_count;           /* of further secrets, whose current version a status has withdrawn */
-    size_t unadmitted_count;          /* of the examined secrets that enough nodes serve, but to no workload */
+    size_t unadmitted_count;          /* of the secrets that enough nodes serve, but to no workload */
     struct err secrets_error;         /* the list may be incomplete */
 
     struct access_network network;

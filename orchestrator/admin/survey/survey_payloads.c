@@ -66,17 +66,6 @@ void survey_payloads_take(struct survey *s)
     }
 }
 
-int survey_payloads_count_listed(const struct survey *s, const uint8_t envelope_hash[HASH_LEN])
-{
-    int count = 0;
-    bool is_large = false;
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
-        count += lists_as_held(n, envelope_hash);
-        is_large = is_large || count > 0 || lists_as_lacking(n, envelope_hash);
-    }
-    return is_large ? count : -1;
-}
-
 /* ---- one secret */
 
 /* A node that does not answer is not asked again, because each request would wait for it. */

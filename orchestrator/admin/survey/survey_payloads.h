@@ -6,12 +6,10 @@
 
 /* Asks the nodes which large values they have. survey_nodes_done frees the answers. */
 void survey_payloads_take(struct survey *s);
-/* Returns how many nodes list a copy for this envelope, or -1 if none knows it to have a large value. */
-int survey_payloads_count_listed(const struct survey *s, const uint8_t envelope_hash[HASH_LEN]);
 /* Sets the secret's counts of copies. It asks the nodes whose lists do not mention it. */
 void survey_payloads_count(struct survey *s, struct survey_secret *secret);
 
-struct survey_payloads_summary { /* of the secrets that were examined */
+struct survey_payloads_summary {
     size_t count, lost_count;
     size_t incomplete_count; /* they have copies, but fewer than they should */
     unsigned least_copy_count;

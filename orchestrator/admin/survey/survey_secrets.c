@@ -5,6 +5,7 @@
 #include "common/admission/rules.h"
 #include "common/base/cleanup.h"
 #include "common/base/value_text.h"
+#include "common/documents/envelope_layout.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
@@ -18,11 +19,10 @@
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/versions/versions.h"
+#include <jansson.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SCARCE_MAX (SURVEY_SECRETS_MAX / 4)
 
 /* ---- one stage */
 
@@ -329,141 +329,87 @@ struct description survey_secrets_advise_workload(const struct survey *s, const 
                         is_own ? o->prefix : e->policy_name);
 }
 
-/* ---- choosing and fetching the envelopes */
-
-/* A node also counts its own lost peers, so the best one to ask is the one that has lost the fewest. */
-static struct remote_node *best_connected(const struct survey *s)
-{
-    struct remote_node *best = NULL;
-    size_t least = SIZE_MAX;
-    for (size_t i = 0; i < s->node_count; i++) {
-        const struct survey_node *n = &s->nodes[i];
-        size_t lost = n->mirror_count - s->impact[i].have;
-        if (n->documents != SURVEY_CURRENT || n->view->view.is_catching_up != 0 || lost >= least)
-            continue;
-        least = lost;
-        best = s->remote->nodes[i];
-    }
-    return best;
-}
-
-static int ask_for_worst(const struct survey *s, struct message **ret, struct err *err)
-{
-    struct remote_node *node = best_connected(s);
-    if (node == NULL)
-        return err_set(err, ERR_UNAVAILABLE, "no node with the current documents answers");
-
-    struct msg_health_line lost[CONFIG_NODES_MAX];
-    struct message question = {.type = MESSAGE_MARGINS_GET, .margins_get.lost.at = lost};
-    for (size_t i = 0; i < s->node_count && question.margins_get.lost.count < CONFIG_NODES_MAX; i++)
-        if (s->nodes[i].state != SURVEY_SERVING && s->nodes[i].state != SURVEY_UNKNOWN)
-            lost[question.margins_get.lost.count++].text = bytes_str(s->nodes[i].entry->name);
-    return remote_ask(s->remote, node, &question, MESSAGE_MARGINS, ret, err);
-}
-
-static int by_id(const void *a, const void *b)
-{
-    const struct msg_margin *x = a, *y = b;
-    int order = bytes_compare(x->id, y->id);
-    return order != 0 ? order : bytes_compare(x->owner, y->owner);
-}
-
-/* The nodes do not rank expired secrets, but name a few of them. */
-static bool is_named_as_expired(const struct survey *s, const struct remote_envelope *listed)
-{
-    const struct value_text id = hex_text(BYTES_OF(listed->id));
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++) {
-            const struct msg_ending *e = &n->endings->endings.endings.at[i];
-            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id.text))
-                return true;
-        }
-    return false;
-}
+/* ---- all secrets */
 
 /* Nodes that list different versions may hold two values under one number. */
-static bool is_disputed(const struct remote_envelopes *list, size_t i)
-{
-    return (i > 0 && remote_batches_is_same_secret(&list->at[i - 1], &list->at[i])) ||
-           (i + 1 < list->count && remote_batches_is_same_secret(&list->at[i], &list->at[i + 1]));
-}
-
-/* The nodes rank the secrets only by their members, so this marks some whose large values have so many copies. */
-static size_t mark_scarce(const struct survey *s, const struct remote_envelopes *list, int copy_count, bool *is_kept)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < list->count && count < SCARCE_MAX; i++)
-        if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count) {
-            is_kept[i] = true;
-            count++;
-        }
-    return count;
-}
-
-/* Marks up to `room` more secrets: those that a node ranks as the worst, or else the first ones. */
-static void mark_worst(struct survey *s, const struct remote_envelopes *list, size_t room, bool *is_kept)
-{
-    CLEANUP_POINTER(message_free) struct message *worst = NULL;
-    const size_t count = ask_for_worst(s, &worst, &s->secrets_error) == 0 ? worst->margins.margins.count : 0;
-    if (count > 0)
-        qsort(worst->margins.margins.at, count, sizeof(struct msg_margin), by_id);
-
-    for (size_t i = 0; i < list->count; i++) {
-        const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
-        const bool is_copy = i > 0 && remote_batches_is_same_secret(&list->at[i - 1], &list->at[i]);
-        if (is_copy || is_kept[i] || room == 0) {
-            is_kept[i] |= is_copy && is_kept[i - 1];
-            continue;
-        }
-
-        is_kept[i] = count == 0 || is_disputed(list, i) || is_named_as_expired(s, &list->at[i]) ||
-                     bsearch(&key, worst->margins.margins.at, count, sizeof(key), by_id) != NULL;
-        room -= is_kept[i];
-    }
-}
-
-static void keep_worst(void *survey, struct remote_envelopes *list)
-{
-    struct survey *s = survey;
-    for (size_t i = 0; i < list->count; i++) {
-        s->secret_total += i == 0 || !remote_batches_is_same_secret(&list->at[i - 1], &list->at[i]);
-        for (size_t k = 0; k < HASH_LEN; k++)
-            s->secrets_digest[k] ^= list->at[i].hash[k];
-    }
-    if (s->secret_total <= SURVEY_SECRETS_MAX)
-        return;
-
-    bool *is_kept = alloc_zeroed(list->count, sizeof(bool));
-    const size_t scarce_count = mark_scarce(s, list, 0, is_kept) + mark_scarce(s, list, 1, is_kept);
-    mark_worst(s, list, SURVEY_SECRETS_MAX - scarce_count, is_kept);
-
-    size_t count = 0;
-    for (size_t i = 0; i < list->count; i++)
-        if (is_kept[i])
-            list->at[count++] = list->at[i];
-    list->count = count;
-    free(is_kept);
-}
-
 static int add_secret(void *survey, const struct stored_version *v, struct err *)
 {
     struct survey *s = survey;
+    if (s->secrets == NULL)
+        s->secrets = alloc_zeroed(v->total_count, sizeof(*s->secrets));
+    for (size_t i = 0; i < HASH_LEN; i++)
+        s->secrets_digest[i] ^= v->envelope->hash[i];
+
     const struct document *last = s->secret_count > 0 ? s->secrets[s->secret_count - 1].envelope : NULL;
     if (last != NULL && str_equal(last->name, v->envelope->name) &&
         memcmp(last->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
         s->secrets[s->secret_count - 1].has_two_values = true;
-    else if (s->secret_count < SURVEY_SECRETS_MAX)
+    else
         s->secrets[s->secret_count++].envelope = document_ref(v->envelope);
     return 0;
 }
 
-static void fetch(struct survey *s)
+/* A layout leaves out the dates, the token key itself, and whether a removed member's signature still counts. */
+static bool is_like_its_layout(const struct survey *s, const struct document *d)
 {
-    const struct versions_query q = {s->remote,           .scope = VERSIONS_CURRENT, .shorten = keep_worst,
-                                     .is_repeated = true, .is_best_effort = true,    .arg = s};
-    (void)!versions_each(&q, add_secret, &s->secrets_error);
-    if (s->secret_total <= SURVEY_SECRETS_MAX) /* a node may have listed what does not exist */
-        s->secret_total = s->secret_count;
+    return d->expires_ms > s->now_ms && d->envelope.key.use == KEY_USE_NONE &&
+           shelf_team_check(s->remote->shelf, d, NULL) == 0;
+}
+
+/* Returns the position of the first secret with the same verdict. `layouts` is {DIGEST: POSITION}. */
+static size_t find_group(const struct survey *s, size_t index, json_t *layouts)
+{
+    const struct document *d = s->secrets[index].envelope;
+    uint8_t digest[HASH_LEN];
+    if (!is_like_its_layout(s, d) || envelope_layout_digest(d, digest) != 0)
+        return index;
+
+    const struct value_text key = hex_text(BYTES_OF(digest));
+    const json_t *first = json_object_get(layouts, key.text);
+    if (first != NULL)
+        return (size_t)json_integer_value(first);
+
+    (void)json_object_set_new(layouts, key.text, json_integer((json_int_t)index));
+    return index;
+}
+
+static void copy_verdict(const struct survey_secret *from, struct survey_secret *to)
+{
+    struct survey_secret copy = *from;
+    copy.envelope = to->envelope;
+    copy.sharing = to->envelope->envelope.sharings + (from->sharing - from->envelope->envelope.sharings);
+    copy.has_two_values = to->has_two_values;
+    *to = copy;
+}
+
+/* Each large value has its own copies, so those are counted after the verdicts were shared. */
+static void examine_all(struct survey *s)
+{
+    json_auto_t *layouts = json_object();
+    for (size_t i = 0; i < s->secret_count; i++) {
+        struct survey_secret *secret = &s->secrets[i];
+        secret->group = find_group(s, i, layouts);
+        if (secret->group == i)
+            evaluate(s, secret);
+        else
+            copy_verdict(&s->secrets[secret->group], secret);
+    }
+
+    for (size_t i = 0; i < s->secret_count; i++) {
+        survey_payloads_count(s, &s->secrets[i]);
+        evaluate_copies(&s->secrets[i]);
+        set_names(s, &s->secrets[i]);
+    }
+}
+
+static void link_groups(struct survey *s)
+{
+    const struct survey_secret **firsts = alloc_in(&s->memory, s->secret_count, sizeof(*firsts));
+    for (struct survey_secret *secret = s->secrets; secret < s->secrets + s->secret_count; secret++) {
+        if (firsts[secret->group] == NULL)
+            firsts[secret->group] = secret;
+        secret->first_alike = firsts[secret->group];
+    }
 }
 
 static int worst_first(const void *x, const void *y)
@@ -481,20 +427,21 @@ static int worst_first(const void *x, const void *y)
 
 void survey_secrets_take(struct survey *s)
 {
-    s->secrets = alloc_zeroed(SURVEY_SECRETS_MAX, sizeof(*s->secrets));
     if (s->status == NULL) {
         (void)err_set(&s->secrets_error, ERR_STATUS, "there is no valid status");
         return;
     }
 
     survey_payloads_take(s);
-    fetch(s);
+    const struct versions_query q = {s->remote, .scope = VERSIONS_CURRENT, .is_repeated = true, .is_best_effort = true,
+                                     .arg = s};
+    (void)!versions_each(&q, add_secret, &s->secrets_error);
+    if (s->secret_count == 0)
+        return;
 
-    for (size_t i = 0; i < s->secret_count; i++) {
-        survey_secrets_examine(s, &s->secrets[i]);
-        set_names(s, &s->secrets[i]);
-    }
+    examine_all(s);
     qsort(s->secrets, s->secret_count, sizeof(*s->secrets), worst_first);
+    link_groups(s);
 }
 
 void survey_secrets_done(struct survey *s)

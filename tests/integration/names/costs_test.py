@@ -9,7 +9,7 @@ import testnet
 import traffic
 import world
 
-MANY = 1100  # more than one page, and more than `network status` examines
+MANY = 1100  # more than one page
 KIB = 1024
 
 
@@ -84,7 +84,7 @@ class Costs(unittest.TestCase):
         for _ in range(2):
             cost = self.measure("network", "status", "--json", codes=range(5))
         self.assertGreater(json.loads(cost.out)["secret_count"], MANY)
-        self.assertLess(cost.bytes, 128 * KIB)  # of which one node's ranking of the 1,024 worst secrets takes half
+        self.assertLess(cost.bytes, 80 * KIB)
 
     def test_costs(self):
         self.fill("few/", 10)

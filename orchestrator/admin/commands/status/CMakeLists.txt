@@ -18,6 +18,7 @@ target_sources(enfilade-admin PRIVATE
   survey_expiries.c
   survey_findings.c
   survey_fitting.c
+  survey_halts.c
   survey_json.c
   survey_keys.c
   survey_losses.c

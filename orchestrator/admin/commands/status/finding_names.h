@@ -120,6 +120,7 @@
     X(SECRET_WITHDRAWN, OK, WARNING,                                                                                   \
       "A status has withdrawn a secret's current version. It is a note if the secret has no name, or if the root no"   \
       " longer lists its owner.")                                                                                      \
+    X(SECRET_OLDER_HALTED, OK, OK, "A halted policy has only older, expired or removed versions.")                     \
     X(SECRET_OLDER_WITHDRAWN, OK, OK, "A status has withdrawn older versions.")                                        \
     X(SECRET_DELETION_NEAR, OK, OK,                                                                                    \
       "The nodes will delete a removed secret within a week. The finding says who has removed it.")                    \

@@ -1,4 +1,4 @@
-/* survey_access: asks the analysis about each policy in force, and about each secret that the survey has examined. */
+/* survey_access: asks the analysis about each policy in force, and about each secret. */
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
@@ -42,6 +42,11 @@ static int take_policy(struct survey *s, const struct document *policy, struct e
         struct survey_secret *secret = &s->secrets[i];
         if (secret->policy != policy)
             continue;
+        if (secret->first_alike != secret) {
+            secret->opens_for_former_operators = secret->first_alike->opens_for_former_operators;
+            continue;
+        }
+
         TRY(access_findings_add_secret(&s->access, &a, secret->envelope, &secret->envelope->envelope, err));
         secret->opens_for_former_operators = opens_for_former_operators(&a, &secret->envelope->envelope);
     }
@@ -81,7 +86,7 @@ static bool is_complete(const struct survey *s)
     for (size_t i = 0; i < s->secret_count; i++)
         if (s->secrets[i].policy == NULL)
             return false;
-    return s->secrets_error.code == 0 && s->secret_count >= s->secret_total;
+    return s->secrets_error.code == 0;
 }
 
 static bool has_earlier_versions(const struct survey *s)

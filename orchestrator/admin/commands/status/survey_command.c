@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define OUTPUT_MAX ((size_t)64 * 1024 * 1024)
+#define OUTPUT_MAX ((size_t)1 << 30) /* the JSON has about 500 bytes for each secret */
 #define WATCH_SECRETS 10u
 
 /* ---- a configuration that is not connected */
@@ -95,8 +95,6 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
 
     if (s->secrets_error.code != 0)
         (void)fprintf(stderr, "enfilade: the list may be incomplete: %s\n", s->secrets_error.text);
-    if (s->secret_total > s->secret_count)
-        (void)fprintf(stderr, "enfilade: these are the %zu worst of %zu secrets\n", s->secret_count, s->secret_total);
     if (s->withdrawn_count > 0)
         (void)fprintf(stderr, "enfilade: this list leaves out %zu secret%s that a status has withdrawn\n",
                       s->withdrawn_count, description_plural(s->withdrawn_count));

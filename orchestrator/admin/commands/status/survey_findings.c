@@ -14,7 +14,6 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -30,6 +29,7 @@
 #include "orchestrator/admin/commands/status/survey_copies.h"
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "orchestrator/admin/commands/status/survey_expiries.h"
+#include "orchestrator/admin/commands/status/survey_halts.h"
 #include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
@@ -273,55 +273,30 @@ static void find_exposures(struct survey *s)
 
 /* ---- secrets */
 
-/* Counts the secrets that the documents close. It is the highest count that a majority of the nodes report. */
-static uint64_t closed_at_nodes(const struct survey *s)
-{
-    uint64_t closed = 0;
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
-        uint64_t own = n->status != NULL ? health_report_closed_secrets(&n->status->status) : 0;
-        size_t agreeing = 0;
-        if (own <= closed)
-            continue;
-
-        for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++)
-            agreeing += other->status != NULL && health_report_closed_secrets(&other->status->status) >= own;
-        if (agreeing >= s->remote->majority)
-            closed = own;
-    }
-    return closed;
-}
-
-/* Returns 0 if an earlier secret is closed for the same reason. The closed secrets come first in the list. */
-static size_t count_closed_alike(const struct survey *s, size_t first)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < s->secret_count && survey_secrets_is_closed(&s->secrets[i]); i++) {
-        if (!str_equal(s->secrets[i].why, s->secrets[first].why))
-            continue;
-        if (i < first)
-            return 0;
-        count++;
-    }
-    return count;
-}
-
+/* The closed secrets come first in the list. */
 static void find_closed_secrets(struct survey *s, size_t closed)
 {
-    const char *lead = s->secret_total > s->secret_count ? "at least " : "";
+    bool *is_counted = alloc_in(&s->memory, closed + 1, sizeof(*is_counted));
     size_t line_count = 0, left = closed;
     for (size_t i = 0; i < closed && line_count < CAUSES_MAX; i++) {
-        const size_t count = count_closed_alike(s, i);
-        if (count == 0)
+        if (is_counted[i])
             continue;
 
-        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%s; %s%zu secret%s cannot be opened", s->secrets[i].why, lead,
-                     count, count == 1 ? "" : "s");
+        size_t count = 0;
+        for (size_t k = i; k < closed; k++)
+            if (str_equal(s->secrets[k].why, s->secrets[i].why)) {
+                is_counted[k] = true;
+                count++;
+            }
+
+        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%s; %zu secret%s cannot be opened", s->secrets[i].why, count,
+                     count == 1 ? "" : "s");
         line_count++;
         left -= count;
     }
 
     if (left > 0)
-        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
+        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%zu more cannot be opened for other reasons", left);
 }
 
 /* Returns "" unless a secret will stay weak when all nodes serve again. Nodes that are down or revoked have their own
@@ -366,7 +341,6 @@ static struct description remedy_for_weak(const struct survey *s, bool has_margi
 static void find_secret_faults(struct survey *s)
 {
     size_t closed = 0, keys = 0, fragile = 0, incomplete = 0, unverified = 0;
-    const bool is_cut = s->secret_total > s->secret_count;
     for (const struct survey_secret *secret = s->secrets; secret != NULL && secret < s->secrets + s->secret_count;
          secret++) {
         if (secret->has_expired) /* it is reported with the expiries */
@@ -385,27 +359,20 @@ static void find_secret_faults(struct survey *s)
                               secret->envelope->version, secret->name);
     }
 
-    const char *lead = is_cut ? "at least " : "";
     find_closed_secrets(s, closed);
-    if (is_cut && closed_at_nodes(s) > closed)
-        findings_add(s, FINDING_SECRET_CLOSED, NULL,
-                     "the current documents close %" PRIu64
-                     " secrets; the nodes' diagnostic logs list them with their owners",
-                     closed_at_nodes(s));
-
     if (fragile > 0)
-        findings_add(s, FINDING_SECRET_NO_SPARE, NULL, "%s%zu secret%s no further node failure%s", lead, fragile,
+        findings_add(s, FINDING_SECRET_NO_SPARE, NULL, "%zu secret%s no further node failure%s", fragile,
                      fragile == 1 ? " tolerates" : "s tolerate", remedy_for_weak(s, false).text);
     if (keys > 0)
         findings_add(s, FINDING_TOKEN_KEY_SINGLE_NODE, NULL,
-                     "%s%zu token key%s in a single node's HSM, and %s only while that node serves", lead, keys,
+                     "%zu token key%s in a single node's HSM, and %s only while that node serves", keys,
                      keys == 1 ? " is" : "s are each", keys == 1 ? "works" : "work");
     if (incomplete > 0)
-        findings_add(s, FINDING_SECRET_MEMBER_LOST, NULL, "%s%zu secret%s lost a member%s", lead, incomplete,
+        findings_add(s, FINDING_SECRET_MEMBER_LOST, NULL, "%zu secret%s lost a member%s", incomplete,
                      incomplete == 1 ? " has" : "s have", remedy_for_weak(s, true).text);
     if (unverified > 0)
         findings_add(s, FINDING_SECRET_SHARE_UNVERIFIED, NULL,
-                     "%s%zu secret%s a rebuilt share that no walk has verified yet", lead, unverified,
+                     "%zu secret%s a rebuilt share that no walk has verified yet", unverified,
                      unverified == 1 ? " has" : "s have");
 
     if (s->secrets_error.code != 0 && s->sync_error.code == 0)
@@ -420,7 +387,7 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 {
     const struct chain_world w = {secret->policy, secret->envelope, s->roster, s->status};
     const struct envelope *e = &secret->envelope->envelope;
-    if (secret->policy == NULL)
+    if (secret->policy == NULL || secret->first_alike != secret)
         return false;
 
     for (size_t stage = 0; stage < e->stage_count; stage++)
@@ -430,13 +397,13 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
     return false;
 }
 
-/* A consent outlasts its repair, so it is shown only while it covers a secret, or may cover an unexamined one. */
+/* A consent outlasts its repair, so it is shown only while it covers a secret. */
 static void find_waiting_repairs(struct survey *s)
 {
     CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
-        bool is_shown = s->secret_total > s->secret_count;
+        bool is_shown = false;
         for (size_t k = 0; k < s->secret_count && !is_shown; k++)
             is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
 
@@ -465,48 +432,6 @@ static void find_payload_faults(struct survey *s)
 }
 
 /* ---- documents */
-
-/* A removed policy stays halted, so a policy's halt counts only while it closes a secret. */
-static const struct survey_secret *secret_closed_by(const struct survey *s, const struct halt *h)
-{
-    for (size_t i = 0; i < s->secret_count; i++)
-        if (!s->secrets[i].has_expired && str_equal(s->secrets[i].envelope->envelope.policy_name, h->policy))
-            return &s->secrets[i];
-    return NULL;
-}
-
-/* The documents do not say whether the administrators have removed a halted policy on purpose. */
-static struct description advice_if_removed(const struct survey *s, const struct survey_secret *secret)
-{
-    struct description text = {""};
-    const struct envelope *e = secret != NULL ? &secret->envelope->envelope : NULL;
-    if (e == NULL || e->secret_name[0] == '\0')
-        return text;
-
-    description_add(&text, "", ". That also undoes a removal of the policy. If it was removed on purpose,");
-    if (root_owner_has_key(root_owner_of(&shelf_root(s->remote->shelf)->root, e->secret_name), e->owner))
-        description_add(&text, " ",
-                        "the owners put its secrets under another policy, or remove each as in `enfilade secret rm %s`",
-                        secret->name);
-    else
-        description_add(&text, " ", "%s", policy_approvers_withdrawal(e->policy_name).text);
-    return text;
-}
-
-static void find_halts(struct survey *s)
-{
-    for (size_t i = 0; s->status != NULL && i < s->status->status.halt_count; i++) {
-        char name[NAME_MAX_LEN + 8];
-        const struct halt *h = &s->status->status.halts[i];
-        const struct survey_secret *closed = secret_closed_by(s, h);
-        change_halt_name(h, name);
-        if (closed != NULL || h->network || survey_nodes_find(s, h->node) != NULL)
-            findings_add(s, FINDING_NETWORK_HALT, NULL,
-                         "once the reason for the halt has ended, the administrators lift it with `enfilade plan "
-                         "--lift-halt %s --sign`%s",
-                         name, advice_if_removed(s, closed).text);
-    }
-}
 
 /* Every later status must name at least that version, even one of a new status key. */
 static void find_unknown_versions(struct survey *s)
@@ -543,7 +468,7 @@ static void find_common_causes(struct survey *s)
     if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
         findings_add(s, FINDING_NETWORK_DOCUMENTS_INVALID, NULL, "nothing is released: %s", why.text);
     find_unknown_versions(s);
-    find_halts(s);
+    survey_halts_find(s);
 }
 
 static void find_document_faults(struct survey *s)

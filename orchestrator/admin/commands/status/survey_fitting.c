@@ -35,7 +35,7 @@ bool survey_fitting_lets_one_read(const struct survey *s, const struct document 
     access_findings_add_policy(&found, &a);
     for (const struct survey_secret *secret = s->secrets; secret != NULL && secret < s->secrets + s->secret_count;
          secret++)
-        if (secret->policy == policy)
+        if (secret->policy == policy && secret->first_alike == secret)
             (void)!access_findings_add_secret(&found, &a, secret->envelope, &secret->envelope->envelope, &ignored);
 
     for (size_t i = 0; i < found.count; i++)

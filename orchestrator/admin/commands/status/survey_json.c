@@ -44,7 +44,7 @@ static void put_node(const struct survey *s, size_t index, struct json *j)
 static void put_lost(const struct survey *s, const struct survey_secret *secret, struct json *j)
 {
     json_open(j, "lost", '[');
-    for (size_t i = 0; i < secret->sharing->stage_count; i++) {
+    for (size_t i = 0; secret->lost_count > 0 && i < secret->sharing->stage_count; i++) {
         const struct envelope_stage *stage = &secret->sharing->stages[i];
         const struct survey_stage state = survey_secrets_stage(s, secret, i);
         for (size_t k = 0; k < stage->count; k++)
@@ -157,7 +157,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
         put_node(s, i, &j);
     json_close(&j, ']');
 
-    json_number(&j, "secret_count", s->secret_total);
+    json_number(&j, "secret_count", s->secret_count);
     put_secrets(s, "secrets", &j);
     json_number(&j, "withdrawn_count", s->withdrawn_count);
     survey_access_write_json(s, &j);

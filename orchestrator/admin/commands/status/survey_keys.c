@@ -1,4 +1,4 @@
-/* survey_keys: compares each node's list of keys with the examined envelopes. */
+/* survey_keys: compares each node's list of keys with the envelopes. */
 #include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/commands/status/findings.h"

@@ -47,11 +47,10 @@ static void find_former_readers(struct survey *s)
         return;
 
     findings_add(s, FINDING_ACCESS_FORMER_OPERATORS, NULL,
-                 "former operators alone could open %s%zu secret%s with the shares that their nodes had: %s. `enfilade "
+                 "former operators alone could open %zu secret%s with the shares that their nodes had: %s. `enfilade "
                  "secret show NAME --full` names them. A reseal keeps the value, so an owner changes each value at its "
                  "source, and runs `enfilade secret put NAME`",
-                 s->secret_total > s->secret_count ? "at least " : "", names.count, description_plural(names.count),
-                 access_names_describe(&names).text);
+                 names.count, description_plural(names.count), access_names_describe(&names).text);
 }
 
 /* ---- former administrators */
@@ -153,7 +152,8 @@ static void note_incomplete(void *incomplete, const struct document *sample)
 static void find_incomplete(struct survey *s)
 {
     for (size_t i = 0; i < s->secret_count; i++)
-        if (versions_incomplete_find(s->secrets[i].envelope, s->roster, s->status) != NULL)
+        if (s->secrets[i].first_alike == &s->secrets[i] &&
+            versions_incomplete_find(s->secrets[i].envelope, s->roster, s->status) != NULL)
             return;
 
     struct incomplete k = {.survey = s};

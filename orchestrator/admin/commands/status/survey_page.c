@@ -76,7 +76,7 @@ static void put_totals(const struct survey *s, struct buf *out)
 
     buf_printf(out, "<div class=\"totals\"><p><b class=\"%s\">%zu of %zu</b>nodes serve</p>\n",
                serving == s->node_count ? "good" : "warn", serving, s->node_count);
-    put_total("", has_list, s->secret_total, s->secret_total == 1 ? "secret" : "secrets", out);
+    put_total("", has_list, s->secret_count, s->secret_count == 1 ? "secret" : "secrets", out);
     const char *risk_class = least < 0 ? "bad" : "warn";
     put_total(at_risk == 0 ? "good" : risk_class, has_list, at_risk, "at risk", out);
     if (s->secret_count > 0)
@@ -186,9 +186,6 @@ void survey_page_write(const struct survey *s, struct buf *out)
     put_totals(s, out);
 
     buf_str(out, s->secret_count > 0 ? "<h2>Policies</h2>\n" : "");
-    if (s->secret_total > s->secret_count)
-        buf_printf(out, "<p class=\"dim\">Only the %zu secrets with the smallest margins were examined.</p>\n",
-                   s->secret_count);
     survey_picture_stages(s, out);
     put_secrets_at_risk(s, out);
 

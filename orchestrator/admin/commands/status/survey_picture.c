@@ -3,12 +3,14 @@
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/html_format.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/cli/description.h"
+#include <stdlib.h>
 #include <string.h>
 
 #define POLICIES_SHOWN 64u
@@ -182,13 +184,15 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
 
 void survey_picture_stages(const struct survey *s, struct buf *out)
 {
-    bool is_drawn[SURVEY_SECRETS_MAX] = {false};
+    bool *is_drawn = alloc_zeroed(s->secret_count + 1, sizeof(*is_drawn));
     size_t policy_count = 0, omitted = 0;
     for (size_t i = 0; i < s->secret_count; i++) {
         if (!is_drawn[i] && policy_count++ < POLICIES_SHOWN)
             put_policy(s, i, is_drawn, out);
         omitted += !is_drawn[i];
     }
+    free(is_drawn);
+
     if (omitted > 0)
         buf_printf(out, "<p class=\"dim\">%zu more secrets have other policies, and no smaller margin.</p>\n", omitted);
 }

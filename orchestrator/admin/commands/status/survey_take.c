@@ -68,9 +68,6 @@ static void take_expiries(struct survey *s)
     if (s->status != NULL)
         for (size_t i = 0; i < s->status->status.document_count; i++)
             add_document(s, shelf_find_hash(shelf, DOCUMENT_POLICY, s->status->status.documents[i].hash));
-    for (size_t i = 0; i < s->secret_count; i++)
-        if (s->secrets[i].has_expired)
-            add_document(s, s->secrets[i].envelope);
 
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         if (n->endings == NULL)
@@ -78,6 +75,11 @@ static void take_expiries(struct survey *s)
         for (size_t i = 0; i < n->endings->endings.endings.count; i++)
             add_ending(s, &n->endings->endings.endings.at[i]);
     }
+
+    /* These come last, because they may be so many that they fill the list. */
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].has_expired)
+            add_document(s, s->secrets[i].envelope);
 
     qsort(s->expiries, s->expiry_count, sizeof(*s->expiries), earliest_first);
 }

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/versions/versions_lists.h"
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- sole owners */
@@ -61,16 +62,21 @@ static void add_name(void *list, const char *name)
     description_add(&l->names, ", ", "%s", name);
 }
 
+static int by_owner_and_id(const void *x, const void *y)
+{
+    const struct remote_envelope *a = x, *b = y;
+    const int order = memcmp(a->owner, b->owner, sizeof(a->owner));
+    return order != 0 ? order : memcmp(a->id, b->id, sizeof(a->id));
+}
+
 /* A secret that the new owner has removed again is still listed, by its record. */
 static bool was_put(const struct survey *s, const struct remote_envelopes *all, const struct root_owner *owner,
                     const char *name)
 {
-    uint8_t id[ENVELOPE_ID_LEN];
-    secret_name_id(s->remote->network, owner->key.public, name, id);
-    for (size_t i = 0; i < all->count; i++)
-        if (memcmp(all->at[i].id, id, sizeof(id)) == 0 && change_keys_include(&owner->key, 1, all->at[i].owner))
-            return true;
-    return false;
+    struct remote_envelope wanted = {};
+    memcpy(wanted.owner, owner->key.public, sizeof(wanted.owner));
+    secret_name_id(s->remote->network, owner->key.public, name, wanted.id);
+    return all->count > 0 && bsearch(&wanted, all->at, all->count, sizeof(wanted), by_owner_and_id) != NULL;
 }
 
 /* Returns whether a former owner has a secret under this prefix. */
@@ -103,13 +109,9 @@ static bool find_former_secrets(struct survey *s, const struct remote_envelopes 
 
 static void find_former_owners(struct survey *s, const struct remote_envelopes *all)
 {
-    /* A large network's secrets are not all examined. */
-    const bool asks_all =
-        s->secret_total > s->secret_count && remote_old_workloads_has_former_owner(s->remote, s->now_ms - WEEK_MS);
-
     const struct root *root = &shelf_root(s->remote->shelf)->root;
     for (size_t i = 0; i < root->owner_count; i++) {
-        if (!find_former_secrets(s, all, &root->owners[i]) && !asks_all)
+        if (!find_former_secrets(s, all, &root->owners[i]))
             continue;
 
         struct name_list l = {s,

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include <inttypes.h>
+#include <jansson.h>
 #include <string.h>
 
 #define RELEASE_WIDTH 7
@@ -55,11 +56,11 @@ static void put_tolerance(const struct survey *s, struct buf *out)
 {
     const struct survey_secret *weakest = survey_secrets_weakest(s);
     if (s->unadmitted_count > 0)
-        buf_str(out, s->secret_total == 1 ? "The secret " : "The weakest secret ");
-    else if (s->secret_total == 1)
+        buf_str(out, s->secret_count == 1 ? "The secret " : "The weakest secret ");
+    else if (s->secret_count == 1)
         buf_str(out, "The secret can be opened, and it ");
     else
-        buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_total);
+        buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_count);
 
     survey_text_margin(weakest->margin, out);
     buf_str(out, weakest->margin > s->secrets->margin ? ", apart from token keys that are in a single node." : ".");
@@ -80,19 +81,17 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
         const char *none = s->withdrawn_count > 0 ? "No secret can be opened." : "There are no secrets yet.";
         buf_str(out, s->secrets_error.code != 0 ? "The secrets could not be listed." : none);
     } else if (closed > 0) {
-        buf_printf(out, "%s%zu of %zu secrets cannot be opened.", s->secret_total > s->secret_count ? "At least " : "",
-                   closed + expired, s->secret_total);
+        buf_printf(out, "%zu of %zu secrets cannot be opened.", closed + expired, s->secret_count);
     } else if (expired > 0) {
-        buf_printf(out, "%zu of %zu secrets %s expired.%s", expired, s->secret_total, expired == 1 ? "has" : "have",
-                   expired < s->secret_total && s->unadmitted_count == 0 ? " The rest can be opened." : "");
+        buf_printf(out, "%zu of %zu secrets %s expired.%s", expired, s->secret_count, expired == 1 ? "has" : "have",
+                   expired < s->secret_count && s->unadmitted_count == 0 ? " The rest can be opened." : "");
     } else {
         put_tolerance(s, out);
     }
 
     if (s->unadmitted_count > 0)
-        buf_printf(out, " No workload is admitted to %s%zu of %zu secret%s.",
-                   s->secret_total > s->secret_count ? "at least " : "", s->unadmitted_count, s->secret_total,
-                   description_plural(s->secret_total));
+        buf_printf(out, " No workload is admitted to %zu of %zu secret%s.", s->unadmitted_count, s->secret_count,
+                   description_plural(s->secret_count));
     if (s->withdrawn_count > 0)
         buf_printf(out, " A status has withdrawn %zu %ssecret%s.", s->withdrawn_count,
                    s->secret_count > 0 ? "other " : "", description_plural(s->withdrawn_count));
@@ -149,13 +148,40 @@ static void put_secret(const struct survey *s, const struct survey_secret *secre
     buf_str(out, "\n");
 }
 
-static size_t count_alike(const struct survey *s, const struct survey_secret *like, size_t end)
+struct line_key { /* secrets with equal keys can share a line */
+    char text[SURVEY_TEXT_MAX + NOTE_NAME_MAX + 64];
+};
+
+static struct line_key line_key_of(const struct survey_secret *secret)
 {
-    size_t count = 0;
-    for (const struct survey_secret *other = s->secrets; other < s->secrets + end; other++)
-        count += other->margin == like->margin && survey_secrets_is_at_risk(other) && other->team == like->team &&
-                 str_equal(other->owner, like->owner) && str_equal(other->why, like->why);
-    return count;
+    struct line_key key;
+    (void)snprintf(key.text, sizeof(key.text), "%d %p %s %s", secret->margin, (const void *)secret->team, secret->owner,
+                   secret->why);
+    return key;
+}
+
+/* Returns {KEY: the number of secrets at risk that have it}. */
+static json_t *count_alike(const struct survey *s)
+{
+    json_t *counts = json_object();
+    for (size_t i = 0; i < s->secret_count; i++) {
+        if (!survey_secrets_is_at_risk(&s->secrets[i]))
+            continue;
+
+        const struct line_key key = line_key_of(&s->secrets[i]);
+        const json_int_t count = json_integer_value(json_object_get(counts, key.text));
+        (void)json_object_set_new_nocheck(counts, key.text, json_integer(count + 1));
+    }
+    return counts;
+}
+
+/* Returns 0 if an earlier line stands for this secret. */
+static size_t take_count(json_t *counts, const struct survey_secret *secret)
+{
+    const struct line_key key = line_key_of(secret);
+    const json_int_t count = json_integer_value(json_object_get(counts, key.text));
+    (void)json_object_del(counts, key.text);
+    return (size_t)count;
 }
 
 /* Unless `is_full`, the secrets with one owner and reason share a line. */
@@ -165,6 +191,7 @@ static void put_secrets_at_risk(const struct survey *s, bool is_full, size_t lin
     if (!is_full && s->hsm_count == 1 && s->state <= SURVEY_WARNING)
         return;
 
+    json_auto_t *counts = count_alike(s);
     size_t count = 0, line_count = 0, shown = 0;
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct survey_secret *secret = &s->secrets[i];
@@ -173,21 +200,19 @@ static void put_secrets_at_risk(const struct survey *s, bool is_full, size_t lin
         buf_str(out, count == 0 ? "\nSecrets at risk:\n" : "");
         count++;
 
-        const size_t other_count = is_full ? 0 : count_alike(s, secret, s->secret_count) - 1;
-        if (line_count == line_max || (other_count > 0 && count_alike(s, secret, i) > 0))
+        const size_t alike_count = is_full ? 1 : take_count(counts, secret);
+        if (line_count == line_max || alike_count == 0)
             continue;
 
-        put_secret(s, secret, other_count, "  ", out);
+        put_secret(s, secret, alike_count - 1, "  ", out);
         line_count++;
-        shown += 1 + other_count;
+        shown += alike_count;
     }
 
     if (count > shown)
         buf_printf(out, "  and %zu more\n", count - shown);
     if (count > line_count)
         buf_str(out, "  `enfilade network status --envelopes` lists them one by one.\n");
-    if (count > 0 && s->secret_total > s->secret_count)
-        buf_printf(out, "  Only the %zu worst of %zu secrets were examined.\n", s->secret_count, s->secret_total);
 }
 
 void survey_text_write_secrets(const struct survey *s, struct buf *out)
@@ -272,8 +297,7 @@ static void put_payloads(const struct survey *s, struct buf *out)
 {
     const struct survey_payloads_summary sum = survey_payloads_summarize(s);
     if (sum.count > 0)
-        buf_printf(out, "Large values: %s%zu; fewest copies: %u\n",
-                   s->secret_total > s->secret_count ? "at least " : "", sum.count, sum.least_copy_count);
+        buf_printf(out, "Large values: %zu; fewest copies: %u\n", sum.count, sum.least_copy_count);
 }
 
 void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, struct buf *out)

@@ -83,7 +83,12 @@ void survey_unadmitted_find(struct survey *s)
     bool *is_unadmitted = alloc_in(&s->memory, s->secret_count + 1, sizeof(*is_unadmitted));
     for (size_t i = 0; i < s->secret_count; i++) {
         k.secret = &s->secrets[i];
-        is_unadmitted[i] = k.secret->margin >= 0 && admits_nobody(&k); /* a closed secret has a finding already */
+        const struct survey_secret *first = k.secret->first_alike;
+        if (k.secret->margin < 0) /* a closed secret has a finding already */
+            continue;
+
+        const bool is_known = first != k.secret && first->margin >= 0;
+        is_unadmitted[i] = is_known ? is_unadmitted[first - s->secrets] : admits_nobody(&k);
     }
 
     for (size_t i = 0; i < s->secret_count; i++)

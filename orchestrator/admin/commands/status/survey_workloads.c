@@ -21,7 +21,7 @@ static bool needs_own_finding(const struct survey *s, const struct msg_closure *
     if (c->awaits_enrolment != 0)
         return false;
 
-    bool is_used = s->secret_total > s->secret_count;
+    bool is_used = false;
     for (size_t i = 0; i < s->secret_count; i++) {
         if (s->secrets[i].has_expired || !bytes_is(c->policy, s->secrets[i].envelope->envelope.policy_name))
             continue;
