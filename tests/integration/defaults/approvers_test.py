@@ -11,7 +11,7 @@ import unittest
 import yaml
 
 import adding
-from world import BIN, until
+from world import BIN, TOP, until
 
 ADMINISTRATORS, VALUE = ("alice", "bob"), "open sesame"
 WITH_OWNER = (*ADMINISTRATORS, "frank")
@@ -128,6 +128,22 @@ class Defaults(unittest.TestCase):
         with self.subTest("a key that keeps a role"):
             adding.agree(w, ADMINISTRATORS, "remove member/shop/demoted")
             self.assertTrue(self.opens("glass/key", "demoted", "carol"))
+
+    def test_the_first_step_after_a_theft_ends_puts_and_approvals(self):
+        w = self.w
+        self.add_auditors("robbed", "writer")
+        self.add_prefix("theft", "--approvers theft/=carol,alice,robbed --writers theft/=robbed,writer")
+        self.assertTrue(self.opens("theft/key", "robbed", "carol"))
+
+        page = (TOP / "deploy/manual/emergencies/administrator-key.md").read_text()
+        step = re.search(r"enfilade (revoke .*) bob\n", page)[1].split()
+        w.on("c1", *step, "nobody", code=2)
+        for name in ("robbed", "writer"):  # The second is no approver.
+            w.on(name, "secret", "put", f"theft/{name}", stdin=b"value")
+            w.on("c1", *step, name)
+            w.on(name, "secret", "put", f"theft/{name}", stdin=b"value", code=3)
+        self.assertFalse(self.opens("theft/key", "robbed", "carol"))
+        self.assertTrue(self.opens("theft/key", "alice", "carol"))
 
     def test_the_signers_choose_if_a_secret_would_close(self):
         w = self.w

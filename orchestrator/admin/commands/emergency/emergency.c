@@ -20,19 +20,27 @@ struct job {
     const struct emergency *command;
     struct loader documents;
     struct renew_changes changes;
-    struct emergency_target targets[RENEW_CHANGES_MAX];
-    size_t count;
+    struct emergency_targets targets;
     struct buf holders;    /* the names of the status role's keys, each after a space */
     struct buf equivalent; /* the options of `document status` that have the same effect, each after a space */
     const char *unhalted;  /* an old policy that did not fit into `targets`, or NULL */
     struct status_result result;
 };
 
+int emergency_add_target(struct emergency_targets *targets, const struct emergency_target *t, struct err *err)
+{
+    if (targets->count == COUNT_OF(targets->at))
+        return err_set(err, ERR_USAGE, "the names have more than %d meanings; give fewer at once", RENEW_CHANGES_MAX);
+    targets->at[targets->count++] = *t;
+    return 0;
+}
+
 static int resolve_all(struct job *j, struct operands operands, struct err *err)
 {
-    for (; j->count < operands.count; j->count++) {
-        struct emergency_target *t = &j->targets[j->count];
-        TRY(j->command->resolve(j->command->arg, j->documents.shelf, operands.at[j->count], &j->changes, t, err));
+    for (size_t i = 0; i < operands.count; i++)
+        TRY(j->command->resolve(j->command->arg, j->documents.shelf, operands.at[i], &j->changes, &j->targets, err));
+
+    for (const struct emergency_target *t = j->targets.at; t < j->targets.at + j->targets.count; t++) {
         buf_printf(&j->equivalent, " --%s", t->option);
         if (t->name != NULL)
             buf_printf(&j->equivalent, " %s", shell_word(t->name).text);
@@ -49,7 +57,7 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
             return 0;
 
         j->changes = (struct renew_changes){.is_emergency = true};
-        j->count = 0;
+        j->targets.count = 0;
         j->equivalent.len = 0;
         remote_policies_select_all(j->documents.remote);
         TRY(loader_refresh(&j->documents, true, err));
@@ -61,12 +69,12 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
 static void halt_old_policy(void *job, const char *own, const char *old)
 {
     struct job *j = job;
-    if (j->count == RENEW_CHANGES_MAX) {
+    if (j->targets.count == RENEW_CHANGES_MAX) {
         j->unhalted = old;
         return;
     }
 
-    struct emergency_target *t = &j->targets[j->count++];
+    struct emergency_target *t = &j->targets.at[j->targets.count++];
     *t = (struct emergency_target){.kind = "policy", .name = old, .option = "halt-policy"};
     (void)snprintf(t->undo, sizeof(t->undo),
                    "It has the older versions of that prefix. The administrators can undo both halts with `enfilade "
@@ -133,7 +141,7 @@ static void put_json(const struct job *j, struct json *json)
 {
 
     json_open(json, j->command->verb, '[');
-    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++) {
+    for (const struct emergency_target *t = j->targets.at; t < j->targets.at + j->targets.count; t++) {
         json_open(json, NULL, '{');
         json_text(json, "kind", t->kind);
         if (t->name != NULL)
@@ -149,7 +157,7 @@ static void put_json(const struct job *j, struct json *json)
 
 static void put_text(const struct job *j, struct buf *out)
 {
-    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++)
+    for (const struct emergency_target *t = j->targets.at; t < j->targets.at + j->targets.count; t++)
         buf_printf(out, "The %s%s%s is %s. %s\n", t->kind, t->name != NULL ? " " : "", t->name != NULL ? t->name : "",
                    j->command->verb, t->undo);
     buf_printf(out, "%zu of %zu nodes have status %" PRIu64 ". `enfilade network status` shows what still opens.\n",
@@ -200,7 +208,7 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
     const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
                                          .config = cli_config(o->config),
                                          .key = o->key,
-                                         .is_selective = operands.count == 1,
+                                         .is_selective = operands.count == 1 && !e->needs_all_policies,
                                          .key_name = operands.at[0], /* it may have a second meaning */
                                          .signs_status = true,
                                          .accepts_minority = true, /* check_majority explains it */

@@ -25,13 +25,22 @@ struct emergency_target {
     char undo[512];     /* a sentence that says how the effect is undone, or that it cannot be */
 };
 
+struct emergency_targets {
+    struct emergency_target at[RENEW_CHANGES_MAX];
+    size_t count;
+};
+/* ERR_USAGE if there is no room. */
+MUST_CHECK int emergency_add_target(struct emergency_targets *targets, const struct emergency_target *t,
+                                    struct err *err);
+
 struct emergency {
     const char *verb;    /* "revoked" or "halted": the first word of the report, and its key in JSON */
     const char *by_file; /* the options of `document status` to suggest if there is no connection */
-    /* Finds what an operand means, and adds it to `changes`. */
+    /* Finds what an operand means, and adds that to `changes` and `targets`. */
     int (*resolve)(const void *arg, const struct shelf *s, const char *operand, struct renew_changes *changes,
-                   struct emergency_target *ret, struct err *err);
+                   struct emergency_targets *targets, struct err *err);
     const void *arg;
+    bool needs_all_policies; /* otherwise only those are loaded that may give the operand a second meaning */
 };
 
 /* Publishes one status for all operands, of which there are at most RENEW_CHANGES_MAX. Returns like command.run. */

@@ -23,7 +23,7 @@ static bool is_policy(const struct shelf *s, struct bytes name)
 
 /* The operands are those of `plan --lift-halt`. A name alone is enough if it has one meaning. */
 static int resolve(const void *, const struct shelf *s, const char *operand, struct renew_changes *changes,
-                   struct emergency_target *ret, struct err *err)
+                   struct emergency_targets *targets, struct err *err)
 {
     const char *node = after(operand, "node/"), *policy = after(operand, "policy/");
     const bool is_network = str_equal(operand, "network");
@@ -36,15 +36,16 @@ static int resolve(const void *, const struct shelf *s, const char *operand, str
         return err_set(err, ERR_USAGE, "nothing was halted, because '%s' has two meanings: write node/%s or policy/%s",
                        operand, operand, operand);
 
+    struct emergency_target t;
     if (is_network) {
         changes->halt_network = true;
-        *ret = (struct emergency_target){.kind = "network", .option = "halt-network"};
+        t = (struct emergency_target){.kind = "network", .option = "halt-network"};
     } else if (node != NULL) {
         changes->halt_nodes[changes->halt_node_count++] = node;
-        *ret = (struct emergency_target){.kind = "node", .name = node, .option = "halt-node"};
+        t = (struct emergency_target){.kind = "node", .name = node, .option = "halt-node"};
     } else if (policy != NULL) {
         changes->halt_policies[changes->halt_policy_count++] = policy;
-        *ret = (struct emergency_target){.kind = "policy", .name = policy, .option = "halt-policy"};
+        t = (struct emergency_target){.kind = "policy", .name = policy, .option = "halt-policy"};
     } else {
         return err_set(err, ERR_NOT_FOUND,
                        "nothing was halted, because no policy or node has the name '%.70s'. `enfilade halt network` "
@@ -52,10 +53,10 @@ static int resolve(const void *, const struct shelf *s, const char *operand, str
                        operand);
     }
 
-    (void)snprintf(ret->undo, sizeof(ret->undo),
-                   "The administrators can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", ret->kind,
-                   is_network ? "" : "/", is_network ? "" : ret->name);
-    return 0;
+    (void)snprintf(t.undo, sizeof(t.undo),
+                   "The administrators can undo this with `enfilade plan --lift-halt %s%s%.70s --sign`.", t.kind,
+                   is_network ? "" : "/", is_network ? "" : t.name);
+    return emergency_add_target(targets, &t, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

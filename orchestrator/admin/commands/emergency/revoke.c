@@ -5,10 +5,15 @@
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
+#include <stdio.h>
+
+struct meanings {
+    bool has[REVOKE_KIND_COUNT];
+};
 
 struct arguments {
     struct emergency_options common;
-    bool is_kind[REVOKE_KIND_COUNT];
+    struct meanings given;
 };
 
 static const struct {
@@ -27,36 +32,66 @@ static const struct {
     [REVOKE_MEMBER] = {"member", "member", "revoke-member", NULL},
 };
 
+static size_t count_meanings(const struct meanings *m)
+{
+    size_t count = 0;
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        count += m->has[kind];
+    return count;
+}
+
+static struct description list_flags(const struct meanings *m, const char *separator)
+{
+    struct description flags = {""};
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        if (m->has[kind])
+            description_add(&flags, separator, "--%s", kinds[kind].flag);
+    return flags;
+}
+
+static struct meanings meanings_of(const struct shelf *s, const char *name)
+{
+    struct meanings m = {};
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        m.has[kind] = revoke_names_has_meaning(s, kind, name);
+    if (count_meanings(&m) == 0)
+        m.has[REVOKE_WORKLOAD] = machines_is_name(s, name);
+    return m;
+}
+
+/* After a theft, nobody should first have to find out which of these roles the key has. */
+static int choose_given(const struct meanings *given, const struct shelf *s, const char *name, struct meanings *ret,
+                        struct err *err)
+{
+    struct meanings m = meanings_of(s, name);
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        m.has[kind] &= given->has[kind];
+    if (count_meanings(&m) == 0)
+        return err_set(err, ERR_NOT_FOUND, "nothing was revoked, because '%.70s' is no name for %s", name,
+                       list_flags(given, " or ").text);
+
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++)
+        if (given->has[kind] && !m.has[kind])
+            (void)fprintf(stderr, "enfilade: note: no %s has the name %s\n", kinds[kind].word, name);
+    *ret = m;
+    return 0;
+}
+
 /* Only the root role can undo a revocation, and a meaning that is left out may be the stolen key. So a name with
  * several meanings is never guessed. */
-static int find_kind(const struct arguments *a, const struct shelf *s, const char *name, enum revoke_kind *ret,
-                     struct err *err)
+static int choose_only(const struct shelf *s, const char *name, struct meanings *ret, struct err *err)
 {
-    for (*ret = 0; *ret < REVOKE_KIND_COUNT; (*ret)++)
-        if (a->is_kind[*ret])
-            return 0;
-
-    struct description flags = {""};
-    size_t count = 0;
-    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
-        if (!revoke_names_has_meaning(s, kind, name))
-            continue;
-        description_add(&flags, " or ", "--%s", kinds[kind].flag);
-        *ret = kind;
-        count++;
-    }
-
-    if (count == 1)
-        return 0;
-    if (count == 0 && machines_is_name(s, name)) {
-        *ret = REVOKE_WORKLOAD;
+    const struct meanings m = meanings_of(s, name);
+    if (count_meanings(&m) == 1) {
+        *ret = m;
         return 0;
     }
-    if (count > 1)
+
+    if (count_meanings(&m) > 1)
         return err_set(err, ERR_USAGE,
-                       "nothing was revoked, because '%.70s' has several meanings: add %s. To revoke more than one of "
-                       "those, run the command once for each",
-                       name, flags.text);
+                       "nothing was revoked, because '%.70s' has several meanings: add %s. To revoke all of them, run "
+                       "`enfilade revoke %s %s`",
+                       name, list_flags(&m, " or ").text, list_flags(&m, " ").text, shell_word(name).text);
     return err_set(
         err, ERR_NOT_FOUND,
         "nothing was revoked, because no workload, node, member, approver, signer or build has the name '%.70s'. "
@@ -66,64 +101,83 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
         name);
 }
 
-static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
-                   struct emergency_target *ret, struct err *err)
+static struct emergency_target target_of(const struct shelf *s, const char *name, enum revoke_kind kind,
+                                         const struct meanings *revoked)
 {
-    const struct arguments *a = arguments;
-    enum revoke_kind kind;
-    TRY(find_kind(a, s, name, &kind, err));
-    changes->are_devices_checked = !a->is_kind[REVOKE_WORKLOAD];
-    *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
-
+    struct emergency_target t = {.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
+    const bool still_approves = !revoked->has[REVOKE_APPROVER] && revoke_names_has_meaning(s, REVOKE_APPROVER, name);
     if (kind == REVOKE_MEMBER)
         (void)snprintf(
-            ret->undo, sizeof(ret->undo),
-            "Its stored versions, logins, approvals and other signatures count until its key is removed with `enfilade "
+            t.undo, sizeof(t.undo),
+            "Its stored versions, logins%s count until its key is removed with `enfilade "
             "remove` or replaced. The administrators can undo this with `enfilade plan --lift-revocation "
             "member/%.200s --sign`.%s",
+            revoked->has[REVOKE_APPROVER] ? " and signatures on changes" : ", approvals and other signatures",
             shell_word(name).text,
-            revoke_names_has_meaning(s, REVOKE_APPROVER, name)
-                ? " To stop its approvals now, repeat this command with --approver instead."
-                : "");
+            still_approves ? " To stop its approvals now, repeat this command with --approver instead." : "");
     else if (kinds[kind].remedy == NULL)
-        (void)snprintf(ret->undo, sizeof(ret->undo),
+        (void)snprintf(t.undo, sizeof(t.undo),
                        "The administrators can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
                        kind == REVOKE_WORKLOAD ? "workload/" : "", name,
                        kind == REVOKE_NODE && change_role_has_name(shelf_root(s), ROLE_STATUS, name)
                            ? " Its status key stays valid until a change removes the node."
                            : "");
     else
-        (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
-    return revoke_names_add(s, kind, name, changes, err);
+        (void)snprintf(t.undo, sizeof(t.undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
+    return t;
+}
+
+static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
+                   struct emergency_targets *targets, struct err *err)
+{
+    const struct meanings *given = &((const struct arguments *)arguments)->given;
+    struct meanings m = *given;
+    if (count_meanings(given) == 0)
+        TRY(choose_only(s, name, &m, err));
+    else if (count_meanings(given) > 1)
+        TRY(choose_given(given, s, name, &m, err));
+
+    changes->are_devices_checked = !given->has[REVOKE_WORKLOAD] || count_meanings(given) > 1;
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
+        if (!m.has[kind])
+            continue;
+
+        const struct emergency_target t = target_of(s, name, kind, &m);
+        TRY(emergency_add_target(targets, &t, err));
+        TRY(revoke_names_add(s, kind, name, changes, err));
+    }
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    const struct emergency command = {
-        .verb = "revoked", .by_file = "--revoke-device or --revoke-node", .resolve = resolve, .arg = a};
+    const bool has_several = count_meanings(&a->given) > 1;
+    if (has_several && (a->given.has[REVOKE_STANDING] || a->given.has[REVOKE_PCR11]))
+        return err_set(err, ERR_USAGE, "--standing and --pcr11 take hashes, so each needs a command of its own");
 
-    size_t flag_count = 0;
-    for (size_t i = 0; i < REVOKE_KIND_COUNT; i++)
-        flag_count += a->is_kind[i];
-    if (flag_count > 1)
-        return err_set(err, ERR_USAGE, "give at most one option that says what the names are");
+    const struct emergency command = {.verb = "revoked",
+                                      .by_file = "--revoke-device or --revoke-node",
+                                      .resolve = resolve,
+                                      .arg = a,
+                                      .needs_all_policies = has_several};
     return emergency_run(&command, &a->common, operands, err);
 }
 
 static const struct command_option options[] = {
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_WORKLOAD], "workload", "NAME is a workload, or a machine of a fleet."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_NODE], "node", "NAME is a node."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_MEMBER], "member",
+    OPTION_FLAG(struct arguments, given.has[REVOKE_WORKLOAD], "workload",
+                "NAME is a workload, or a machine of a fleet."),
+    OPTION_FLAG(struct arguments, given.has[REVOKE_NODE], "node", "NAME is a node."),
+    OPTION_FLAG(struct arguments, given.has[REVOKE_MEMBER], "member",
                 "NAME is a holder or writer of a team, or its whole key."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_APPROVER], "approver",
+    OPTION_FLAG(struct arguments, given.has[REVOKE_APPROVER], "approver",
                 "NAME is an approver in a policy, or one whole key of that approver. If too few approvers remain, "
                 "that closes secrets, which the command then names."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_SIGNER], "signer",
+    OPTION_FLAG(struct arguments, given.has[REVOKE_SIGNER], "signer",
                 "NAME is a signer of builds or issuer keys, or its whole key."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_BUILD], "build", "NAME is a signed build, such as web@41."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_STANDING], "standing", "NAME is the hash of a standing approval."),
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_PCR11], "pcr11",
+    OPTION_FLAG(struct arguments, given.has[REVOKE_BUILD], "build", "NAME is a signed build, such as web@41."),
+    OPTION_FLAG(struct arguments, given.has[REVOKE_STANDING], "standing", "NAME is the hash of a standing approval."),
+    OPTION_FLAG(struct arguments, given.has[REVOKE_PCR11], "pcr11",
                 "NAME is a value of PCR 11, or a file from `systemd-measure sign`."),
     EMERGENCY_ROWS(struct arguments, common),
 };
@@ -135,11 +189,12 @@ const struct command command_revoke = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs the status "
-        "key, and can be repeated. It finds out what NAME is, unless that is a hash or has several meanings.\n\n"
+        "key, and can be repeated. It finds out what NAME is, unless that is a hash or has several meanings. With "
+        "several options, it revokes each of those meanings that NAME has.\n\n"
         "The administrators can undo the revocation of a workload, a node or a member with `enfilade plan "
         "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back a secret "
         "that was already opened, so replace those.",
-    .example = "enfilade revoke web-1",
+    .example = "enfilade revoke web-1\nenfilade revoke --member --approver bob",
     .exit_codes = EMERGENCY_EXIT_CODES,
     .locks_memory = true,
     .run = run,
