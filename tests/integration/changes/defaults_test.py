@@ -73,7 +73,7 @@ class Defaults(Case):
         self.set_for("pay-1", "pay/")
         self.set_for("web-1", "shop/", "pay/")
         del w.described["workloads"][0]["fingerprint"]  # like a request that has expired
-        self.assertIn("the measurements of web-1 are unknown", w.plan("c1", "--out", "unused").err)
+        self.assertIn("the measurements of web-1 are unknown", w.plan("c1", "--out", "unused", code=2).err)
         self.assertFalse((self.drafts / "paula.yaml").exists())
 
         self.set_for("web-1", "frank")

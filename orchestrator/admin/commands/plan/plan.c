@@ -276,6 +276,19 @@ static int check_rosters(const struct shelf *live, const struct change *c, struc
     return 0;
 }
 
+static int check_applicable(const struct planning *p, struct err *err)
+{
+    if (p->inapplicable_count == 0 || (p->options->is_dry_run && !p->options->must_be_current))
+        return 0;
+
+    return err_set(err, ERR_CONFIG,
+                   "nothing was proposed, because %.150s states what no plan can apply. Each line with \"not applied\" "
+                   "says what to do. If you run an `enfilade add` or `enfilade remove` from there, your files become "
+                   "outdated. Then run `enfilade plan --export network.yaml` in an empty directory, and repeat your "
+                   "other edits there",
+                   p->options->path);
+}
+
 static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
 {
     if (p->status == NULL || plan_current(p, DOCUMENT_ROSTER) == NULL || plan_current(p, DOCUMENT_INVENTORY) == NULL)
@@ -291,7 +304,8 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
 
     TRY(check_rosters(p->live->shelf, *ret, err));
     TRY(capacity_check_policies(p->live->shelf, count_new_policies(p), err));
-    TRY(plan_record_update(p, *ret, err));
+    TRY(plan_record_update(p, *ret, err)); /* first, because an outdated file differs in many ways */
+    TRY(check_applicable(p, err));
     if (plan_has_files(p))
         TRY(save_policies(p, err));
     return 0;

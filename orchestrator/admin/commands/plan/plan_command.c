@@ -622,8 +622,9 @@ static const char description[] =
     "The command says what changes, what becomes weaker, which secrets close or lose redundancy, and who must sign. It "
     "then posts the change, and the holders run `enfilade change sign`. The default FILE is network.yaml.\n\n"
     "What the network has and FILE lacks is removed only if FILE lists it under `removed`. A FILE that has neither "
-    "that key nor `administrators` only gets a warning. Differences that no change can remove are named as \"not "
-    "applied\".";
+    "that key nor `administrators` only gets a warning. Other differences are named as \"not applied\". If FILE states "
+    "something that no plan can apply, such as a `for` that contradicts the policies, nothing is proposed. A halt or "
+    "an expired document does not stop a plan.";
 
 const struct command command_plan = {
     .operands = "[FILE]",

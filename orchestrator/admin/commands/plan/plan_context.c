@@ -150,20 +150,35 @@ int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, 
     return 0;
 }
 
-void plan_not_applied(const struct planning *p, const char *format, ...)
+__attribute__((format(printf, 2, 0))) static void report_difference(const struct planning *p, const char *format,
+                                                                    va_list ap)
 {
     struct buf *lines = p->options->not_applied;
     const size_t start = lines->len;
     char text[2 * ERR_TEXT_MAX];
-    va_list ap;
-    va_start(ap, format);
     (void)vsnprintf(text, sizeof(text), format, ap);
-    va_end(ap);
 
     buf_printable(lines, bytes_str(text));
     buf_str(lines, "\n");
     if (buf_ok(lines))
         (void)fprintf(stderr, "enfilade: not applied: %.*s", (int)(lines->len - start), (const char *)lines->p + start);
+}
+
+void plan_not_applied(const struct planning *p, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    report_difference(p, format, ap);
+    va_end(ap);
+}
+
+void plan_cannot_apply(struct planning *p, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    report_difference(p, format, ap);
+    va_end(ap);
+    p->inapplicable_count++;
 }
 
 int plan_refuse_file(const struct planning *p, const char *reason, struct err *err)

@@ -38,6 +38,7 @@ struct planning { /* all documents are references */
     struct join_request *requests;   /* for each workload of the file; empty unless it was fetched */
     struct change_edit *revocations; /* of workloads */
     size_t revocation_count;
+    size_t inapplicable_count; /* the calls of plan_cannot_apply */
     struct arena memory;
 };
 
@@ -60,9 +61,12 @@ MUST_CHECK int plan_next_version(const struct planning *p, const struct document
 /* Fetches a request, and checks that it carries this name, unless name is NULL. Call join_request_done in any case. */
 MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const char *name, const char *fingerprint,
                           struct join_request *ret, struct err *err);
-/* Reports, on stderr and in the JSON, something in the user's files that the network will not have after this plan.
- * The plan goes on, but it never says "no changes", and `plan --check` fails. Say what to do about it. */
+/* Reports, on stderr and in the JSON, a difference that the plan leaves but that must not stop it, such as a halt. The
+ * plan never says "no changes" then, and `plan --check` fails. Say what to do about it. */
 void plan_not_applied(const struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The same for something that the user's files state in vain. Except in a dry run, plan_make then fails, once it has
+ * reported all of them. Say which edit or which command has the intended effect. */
+void plan_cannot_apply(struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Refuses an outdated file with ERR_CONFIG. A dry run usually only reports the reason as not applied. */
 MUST_CHECK int plan_refuse_file(const struct planning *p, const char *reason, struct err *err);
 

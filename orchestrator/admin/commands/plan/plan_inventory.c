@@ -76,27 +76,27 @@ static int check_same_machine(const struct building *b, const struct device *lis
 }
 
 /* Requests expire. After that, only the check bits show whether a fingerprint belongs to the enrolled keys. */
-static void check_expired_fingerprint(const struct planning *p, const struct device *listed, const char *fingerprint)
+static void check_expired_fingerprint(struct planning *p, const struct device *listed, const char *fingerprint)
 {
     if (fingerprint != NULL && !join_workload_has_check(listed, fingerprint))
-        plan_not_applied(p,
-                         "workload %s is enrolled, but not known by the fingerprint %s, which is mistyped or has "
-                         "expired. To keep the enrolled keys, delete the fingerprint from %s. For new keys, copy it "
-                         "again from `enfilade enroll`",
-                         listed->id, fingerprint, p->options->path);
+        plan_cannot_apply(p,
+                          "workload %s is enrolled, but not known by the fingerprint %s, which is mistyped or has "
+                          "expired. To keep the enrolled keys, delete the fingerprint from %s. For new keys, copy it "
+                          "again from `enfilade enroll`",
+                          listed->id, fingerprint, p->options->path);
 }
 
 static int add_workload(struct building *b, const struct file_member *wanted, struct join_request *request)
 {
-    const struct planning *p = b->plan;
+    struct planning *p = b->plan;
     struct device listed;
     const bool is_listed = devices_in_index(b->current, &b->ids, wanted->name, &listed);
     if (is_revoked(p, wanted->name)) {
-        plan_not_applied(p,
-                         "workload %s is revoked; remove it from %s. `enfilade plan --drop-revoked %s` frees its name "
-                         "and TPM. If the revocation was a mistake, `enfilade plan --lift-revocation workload/%s` "
-                         "lifts it",
-                         wanted->name, p->options->path, wanted->name, wanted->name);
+        plan_cannot_apply(p,
+                          "workload %s is revoked; remove it from %s. `enfilade plan --drop-revoked %s` frees its name "
+                          "and TPM. If the revocation was a mistake, `enfilade plan --lift-revocation workload/%s` "
+                          "lifts it",
+                          wanted->name, p->options->path, wanted->name, wanted->name);
         return 0;
     }
 

@@ -233,11 +233,11 @@ static int read_other_policy(struct planning *p, const char *path, struct bytes 
     if (used == NULL && kind == FILE_JSON_POLICY)
         return add_text(p, path, text, err);
     if (used == NULL)
-        plan_not_applied(p, "%s is skipped; a policy must be a .yaml, .yml or .json file directly in %s", path,
-                         p->file->policies);
+        plan_cannot_apply(p, "%s is skipped; a policy must be a .yaml, .yml or .json file directly in %s", path,
+                          p->file->policies);
     else if (!is_copy)
-        plan_not_applied(p, "%s is skipped, because %s describes the same policy; remove one of them", path,
-                         used->path.text);
+        plan_cannot_apply(p, "%s is skipped, because %s describes the same policy; remove one of them", path,
+                          used->path.text);
     return 0;
 }
 
@@ -253,7 +253,7 @@ static int read_file(struct planning *p, const char *path, unsigned depth, enum 
         TRY(file_read(path, NOTE_MAX, &text, err));
     } else if (file_read(path, NOTE_MAX, &text, &why) != 0) {
         if (wanted == FILE_MISPLACED_POLICY && policy_draft_has_extension(path))
-            plan_not_applied(p, "%s", why.text);
+            plan_cannot_apply(p, "%s", why.text);
         return 0;
     }
 
@@ -280,7 +280,7 @@ static int read_directory(struct planning *p, const char *directory, unsigned de
     if (count < 0 && depth == 0)
         return file_fault(directory, errno, "read", err);
     if (count < 0)
-        plan_not_applied(p, "%s cannot be read: %s", directory, strerror(errno));
+        plan_cannot_apply(p, "%s cannot be read: %s", directory, strerror(errno));
 
     for (int i = 0; i < count; i++) {
         const struct path path = path_in(directory, entries[i]->d_name);

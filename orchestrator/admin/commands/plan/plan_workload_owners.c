@@ -1,4 +1,4 @@
-/* plan_workload_owners: warns of workloads that their prefix's policies refuse, or that another prefix's policy
+/* plan_workload_owners: reports the workloads that their prefix's policies refuse, or that another prefix's policy
  * admits. */
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "common/base/cleanup.h"
@@ -72,7 +72,7 @@ static struct description place_of(const struct owned *o)
 }
 
 struct checking { /* one prefix */
-    const struct planning *plan;
+    struct planning *plan;
     const struct file_owner *owner;
     const char *holder;  /* how messages call the prefix */
     bool has_own_policy; /* it is the first of `policies` */
@@ -83,7 +83,7 @@ struct checking { /* one prefix */
 static void report(const struct checking *c, const struct file_member *w, const struct description *difference)
 {
     if (w->owners_count > 0)
-        plan_not_applied(c->plan, "%s", difference->text);
+        plan_cannot_apply(c->plan, "%s", difference->text);
     else
         (void)fprintf(stderr, "enfilade: warning: %s\n", difference->text);
 }
@@ -113,13 +113,14 @@ static void check_admitted(const struct checking *c, const struct file_member *w
 
     const char *prefix = c->owner->parsed_prefix;
     struct description text = printed_text("%s will not be admitted to the secrets of %s, because", w->name, c->holder);
-    if (c->count == 0 && str_equal(c->holder, c->owner->members[0]))
-        description_add(&text, " ", "that owner has no policy");
+    const struct description command =
+        printed_text("enfilade add --workloads %s%s%s", w->name, prefix[0] != '\0' ? " --for " : "", prefix);
+    if (c->count == 0 && prefix[0] == '\0')
+        description_add(&text, " ", "that owner has no policy. `enfilade policy new` writes one");
     else if (naming != NULL)
         description_add(&text, " ",
-                        "it has not enrolled with the PCR values that policy %s requires. `enfilade add --workloads "
-                        "%s` admits it with its own",
-                        naming->policy->name, w->name);
+                        "it has not enrolled with the PCR values that policy %s requires. `%s` admits it with its own",
+                        naming->policy->name, command.text);
     else if (!c->has_own_policy)
         description_add(&text, " ",
                         "no policy lists it, and that prefix has none of its own. `enfilade add --team %s=%s "
@@ -128,8 +129,8 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     else
         description_add(&text, " ",
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
-                        "software, add its measurements too. `enfilade add --workloads %s%s%s` does both",
-                        place_of(&c->policies[0]).text, w->name, prefix[0] != '\0' ? " --for " : "", prefix);
+                        "software, add its measurements too. `%s` does both",
+                        place_of(&c->policies[0]).text, command.text);
     report(c, w, &text);
 }
 
@@ -210,10 +211,11 @@ static void check_teams_apart(const struct checking *c, const struct file_owner 
         if (network_file_is_same_owner(&f->owners[i], owner) && serves_only(f, policy->policy, &f->owners[i]))
             return;
 
-    plan_not_applied(c->plan,
-                     "policy %s admits workloads whose `for` names different teams, so each can open the other team's "
-                     "secrets. Write a policy for each team, and put the secrets again with --policy",
-                     policy->policy->name);
+    plan_cannot_apply(c->plan,
+                      "policy %s admits workloads whose `for` names different teams, so each can open the other team's "
+                      "secrets. `enfilade add --team PREFIX=OWNER --workloads NAME --for PREFIX` gives a team its own "
+                      "policy; see \"Separate two prefixes\" in the manual's reference/earlier-releases.md",
+                      policy->policy->name);
 }
 
 /* The empty prefix can only be named by its holder, which then means none of that holder's other prefixes. */
@@ -232,7 +234,7 @@ static bool is_for(const struct network_file *f, const struct file_member *w, co
     return true;
 }
 
-static void check_prefix(const struct planning *p, const struct prefix_policies *s, const struct file_owner *owner,
+static void check_prefix(struct planning *p, const struct prefix_policies *s, const struct file_owner *owner,
                          const struct root_owner *o)
 {
     const struct network_file *f = p->file;
@@ -261,7 +263,7 @@ static void check_prefix(const struct planning *p, const struct prefix_policies 
     }
 }
 
-void plan_workload_owners(const struct planning *p)
+void plan_workload_owners(struct planning *p)
 {
     if (!plan_has_files(p))
         return;

@@ -6,7 +6,7 @@
 
 /* Call it when the drafts are read and the first policies are added. It edits no policy, because only its authors know
  * which measurements a workload should have. It names each difference with the lines to edit. A difference that
- * contradicts a `for` counts as not applied. For a workload without `for`, it is only a warning. */
-void plan_workload_owners(const struct planning *p);
+ * contradicts a `for` stops the plan. For a workload without `for`, it is only a warning. */
+void plan_workload_owners(struct planning *p);
 
 #endif
