@@ -229,6 +229,22 @@ static const uint8_t *only_owner(const struct listing *l)
     return l->is_of_all_owners || has_teams(l) ? NULL : l->remote->key->signer.public;
 }
 
+/* An empty list for a mistyped prefix would say that there are no secrets. The root decides, because a script may ask
+ * before the first put. A root without owners leaves the names to the policies. */
+static int check_prefix(const struct listing *l, struct err *err)
+{
+    const struct root *root = &shelf_root(l->remote->shelf)->root;
+    if (l->rows != NULL || l->set_aside_count + l->blocked_count > 0 || root->owner_count == 0)
+        return 0;
+
+    for (const struct root_owner *o = root->owners; o < root->owners + root->owner_count; o++)
+        if (str_starts_with(l->prefix, o->prefix) || str_starts_with(o->prefix, l->prefix))
+            return 0;
+    return err_set(err, ERR_NOT_FOUND,
+                   "no team owns names that begin with '%.130s'; `enfilade secret list --all` lists the secrets",
+                   l->prefix);
+}
+
 int listing_find(struct listing *l, struct err *err)
 {
     TRY(named_connect(&l->options, &l->remote, err));
@@ -239,5 +255,5 @@ int listing_find(struct listing *l, struct err *err)
         TRY(collect_history(l, err));
 
     sort_and_drop_repeats(l);
-    return 0;
+    return check_prefix(l, err);
 }
