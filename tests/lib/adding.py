@@ -29,9 +29,9 @@ def agree(w, signers, command, names=""):
     return seen
 
 
-def before_first_change(name):
+def before_first_change(name, **how):
     """Returns the hosts and people of setup.md, who have all asked to join."""
-    w = Administered(name, complete=False)
+    w = Administered(name, complete=False, **how)
     for node in ("n1", "n2", "n3", "n4"):
         w.join(node, *["--status-key"] * (node == "n2"))
     w.connect_holders()

@@ -3,6 +3,7 @@ target_sources(enf_admin PRIVATE
   coverage.c
   history.c
   key_names.c
+  known_keys.c
   log_check.c
   log_period.c
   log_reader.c
@@ -25,6 +26,7 @@ target_sources(enf_admin PRIVATE
   walk_history_outcomes.c
   walk_history_passes.c
   walk_history_rules.c
+  walk_history_signers.c
   walk_history_stats.c
   walk_history_totals.c
 )

@@ -45,18 +45,27 @@ static bool has_signed(struct signed_thing thing, const struct note_key *key)
     return note_verify_forms(SIGNATURE_ANY_FORM, thing.note, key, 1, &is_signed, &text, NULL) == 0 && is_signed;
 }
 
+static bool is_same_key(const struct note_key *a, const struct note_key *b)
+{
+    return str_equal(a->name, b->name) && memcmp(a->public, b->public, sizeof(a->public)) == 0;
+}
+
 static void add_if_signed(struct signed_thing thing, const struct note_key *key, struct signers *to)
 {
-    if (word_list_has(to->names, to->count, key->name))
+    for (size_t i = 0; i < to->key_count; i++)
+        if (is_same_key(to->keys[i], key))
+            return;
+    if (to->key_count == NOTE_SIGNATURES_MAX || !has_signed(thing, key))
         return;
-    if (to->count < NOTE_SIGNATURES_MAX && has_signed(thing, key))
+
+    to->keys[to->key_count++] = key;
+    if (!word_list_has(to->names, to->count, key->name))
         to->names[to->count++] = key->name;
 }
 
 static bool has_key_at(const struct role_keys *role, size_t index, const struct note_key *key)
 {
-    return index < role->count && str_equal(role->keys[index].name, key->name) &&
-           memcmp(role->keys[index].public, key->public, sizeof(key->public)) == 0;
+    return index < role->count && is_same_key(&role->keys[index], key);
 }
 
 /* Most roots repeat the keys of the one before them, which need not be tried again. */

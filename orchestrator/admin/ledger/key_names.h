@@ -9,6 +9,8 @@ struct change_signatures;
 struct signers {
     const char *names[NOTE_SIGNATURES_MAX]; /* borrowed from the shelf and the signed document; each occurs once */
     size_t count;
+    const struct note_key *keys[NOTE_SIGNATURES_MAX]; /* likewise; a person's old and new key may both have signed */
+    size_t key_count;
 };
 
 /* Returns the name of an owner or a team's member, or NULL. */

@@ -258,6 +258,7 @@ void walk_history_done(struct walk_history *c)
     free(c->totals.at);
     walk_history_changes_done(&c->changes);
     walk_history_rules_done(&c->rules);
+    known_keys_done(&c->keys);
     temp_file_done(&c->event_file);
     temp_file_done(&c->entries);
     candidates_free(c->candidates);

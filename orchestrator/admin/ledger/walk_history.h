@@ -13,6 +13,7 @@
 #include "common/base/duration.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/ledger/coverage.h"
+#include "orchestrator/admin/ledger/known_keys.h"
 #include "orchestrator/admin/ledger/log_check.h"
 #include "orchestrator/admin/ledger/row_finder.h"
 #include "orchestrator/admin/ledger/rule_changes.h"
@@ -224,7 +225,6 @@ struct secret_change {
 
 struct secret_changes {
     bool are_wanted;
-    bool is_unknown;          /* the nodes show no version or record of the filter's secret */
     bool is_cut;              /* there were more than SECRET_CHANGES_MAX */
     struct secret_change *at; /* newest first after walk_history_changes_finish */
     size_t count;
@@ -267,6 +267,7 @@ struct walk_history {
     size_t walk_record_count;
     struct secret_changes changes;
     struct rule_changes rules;
+    struct known_keys keys;   /* the caller fills it after the logs were read */
     const char *false_holder; /* the first node that sent false details, or NULL */
     struct walk_stats stats;
     struct walk_totals totals;
@@ -301,6 +302,7 @@ bool walk_history_selects_walks(const struct walk_history_filter *f); /* Does it
 bool walk_history_needs_names(const struct walk_history_filter *f); /* Does the filter need the names of every walk? */
 bool walk_history_matches(const char *pattern, const char *name);
 bool walk_history_matches_signer(const char *pattern, const char *name);
+bool walk_history_matches_workload(const char *pattern, const struct walk_record *p);
 bool walk_history_matches_subject(const char *pattern, const struct walk_record *p);
 bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name);
 bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms);
@@ -348,6 +350,10 @@ void walk_history_changes_add(struct walk_history *c, const struct walk_record *
 /* Sorts the changes, and drops renewals and the changes that other nodes have logged again later. */
 void walk_history_changes_finish(struct secret_changes *s);
 void walk_history_changes_done(struct secret_changes *s);
+
+/* walk_history_signers.c. Both need c->keys. The first asks the nodes, and sets the changes' signer_key. */
+void walk_history_signers_find(struct walk_history *c);
+struct description walk_history_signers_label(const struct walk_history *c, const struct secret_change *change);
 
 /* walk_history_totals.c: adds a walk of the batch, and merges the equal rows before the batch's memory is freed. */
 void walk_history_totals_add(struct walk_totals *t, const struct walk_record *p);

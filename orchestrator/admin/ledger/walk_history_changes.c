@@ -34,7 +34,6 @@ void walk_history_changes_begin(struct walk_history *c)
 
     /* A lazy history asks only for the name's present owner. The nodes' details identify the puts of former ones. */
     const struct root_owner *owner = root_owner_of(&shelf_root(c->shelf->shelf)->root, f->secret);
-    s->is_unknown = true;
     for (; s->held_count < count; s->held_count++) {
         const struct candidate *secret = &named[s->held_count];
         if (c->history.is_lazy && owner != NULL && !bytes_equal(secret->a, BYTES_OF(owner->key.public)))
@@ -44,7 +43,6 @@ void walk_history_changes_begin(struct walk_history *c)
         if (remote_secret_get(c->shelf->remote, secret->a.p, secret->b.p, &s->held[s->held_count], NULL, &why) != 0)
             (void)fprintf(stderr, "enfilade: note: puts that were logged without details may be missing: %s\n",
                           why.text);
-        s->is_unknown &= why.code == 0 && s->held[s->held_count].highest == 0;
     }
 }
 

@@ -1,5 +1,6 @@
 /* walk_history_filter: compares names and times with a report's filter. */
 #include "common/base/prefix.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include <fnmatch.h>
 #include <stdio.h>
@@ -51,6 +52,13 @@ bool walk_history_matches_subject(const char *pattern, const struct walk_record 
         if (s->kind == STATEMENT_SUBJECT && matches_any_part(pattern, s->text))
             return true;
     return matches_any_part(pattern, p->subject);
+}
+
+/* `revoke` takes a fleet's machine for a workload, but the nodes log its name as the subject. */
+bool walk_history_matches_workload(const char *pattern, const struct walk_record *p)
+{
+    return walk_history_matches(pattern, p->device) ||
+           (machine_name_is_valid(pattern) && walk_history_matches_subject(pattern, p));
 }
 
 static bool selects_by_names(const struct walk_history_filter *f)

@@ -408,7 +408,7 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
         c->stats.unknown_use_count += (p->device == NULL || walk_history_matches(f->device, p->device)) &&
                                       (p->operation == NULL || walk_history_matches(f->operation, p->operation));
 
-    return walk_history_matches(f->device, p->device) && walk_history_matches_subject(f->subject, p) &&
+    return walk_history_matches_workload(f->device, p) && walk_history_matches_subject(f->subject, p) &&
            walk_history_matches(f->operation, p->operation) && matches_use(f, p) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
 }

@@ -222,6 +222,30 @@ static bool matches_signer(const char *pattern, const struct rule_change *row)
     return pattern == NULL;
 }
 
+static bool has_matching_key(const char *pattern, const struct role_keys *role)
+{
+    for (size_t i = 0; i < role->count; i++)
+        if (walk_history_matches_signer(pattern, role->keys[i].name))
+            return true;
+    return false;
+}
+
+/* The nodes soon forget who has signed a replaced inventory, but most people never had a role that could. */
+static bool could_have_signed(const struct walk_history *c, const struct rule_change *row)
+{
+    const struct shelf *shelf = c->history.first_roots != NULL ? c->history.first_roots : c->shelf->shelf;
+    if (row->is.type != DOCUMENT_INVENTORY || row->may_lack_signers || shelf_root(shelf) == NULL)
+        return true;
+
+    for (size_t i = 0; i < shelf_roots_count(shelf); i++) {
+        const struct role_keys *roles = shelf_roots_at(shelf, i)->root.role;
+        if (has_matching_key(c->filter.signer, &roles[ROLE_INVENTORY]) ||
+            has_matching_key(c->filter.signer, &roles[ROLE_ROOT]))
+            return true;
+    }
+    return false;
+}
+
 /* A period without a change of a policy must still show what that policy allowed. */
 static bool is_last_before_period(const struct walk_history *c, const struct rule_change *row)
 {
@@ -329,7 +353,8 @@ static void select_row(struct walk_history *c, struct rule_change *row)
     const uint64_t signed_ms = row->document != NULL ? row->document->issued_ms : row->time_ms;
     row->may_lack_signers = first != NULL && signed_ms <= first->issued_ms;
     const bool is_undecided = row->signers.count == 0 || row->may_lack_signers;
-    c->rules.unsigned_count += row->is_listed && is_undecided && !matches_signer(c->filter.signer, row);
+    c->rules.unsigned_count +=
+        row->is_listed && is_undecided && !matches_signer(c->filter.signer, row) && could_have_signed(c, row);
 
     /* Whatever the filter, the reader must see why the nodes differ. */
     row->is_listed &= row->is_disputed || matches_signer(c->filter.signer, row);

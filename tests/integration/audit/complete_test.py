@@ -133,13 +133,13 @@ class Complete(unittest.TestCase):
         self.w.on("alice", "audit", "lookup", "--digest", "11" * 32, "--node", "n9", code=2)
         self.assertIn("no secret named 'shop/bakup'", self.report("--secret", "shop/bakup", code=2).err)
         self.assertNotIn("no secret named", self.report("--secret", GUARDED[0], "--until", "2026-01-01").err)
-        for option, value in (("--node", "c1"), ("--outcome", "refused"), ("--use", "sign"), ("--workload", "web-9"), ("--subject", "nobody")):
-            self.assertRegex(self.report("--json", option, value).err, f"warning: no walk .* {option} {value}")
+        for option, value in (("--node", "c1"), ("--outcome", "refused"), ("--use", "sign"), ("--workload", "db-*"), ("--subject", "no*")):
+            self.assertRegex(self.report("--json", option, value).err, f"warning: no walk .* {option} {re.escape(value)}")
         self.assertNotIn("warning", self.report("--json", "--workload", "web-1").err)
 
     def step_05_a_key_that_may_not_see_names(self):
-        done = self.report("--json", "--workload", "web-1", who="c1")  # its status key is neither an owner nor an auditor
-        self.assertEqual(json.loads(done.out), [])
+        done = self.report("--json", "--workload", "web-1", who="c1", code=4)  # its status key is neither an owner nor an auditor
+        self.assertEqual([row["outcome"] for row in json.loads(done.out)], ["missing"])
         self.assertIn("The caller of 2 granted walks", done.err)
 
     def step_06_signers(self):

@@ -29,8 +29,8 @@ class Rules(unittest.TestCase):
     def report(self, *options, who=AUDITOR, code=0):
         return self.w.on(who, "audit", "report", *options, code=code)
 
-    def rules(self, *options, who=AUDITOR):
-        return [row for row in json.loads(self.report("--outcome", "changed", "--json", *options, who=who).out) if "type" in row]
+    def rules(self, *options, **how):
+        return [row for row in json.loads(self.report("--outcome", "changed", "--json", *options, **how).out) if "type" in row]
 
     def mark(self, name, is_settled=True):
         """Notes a time that lies between two changes."""
@@ -105,16 +105,17 @@ class Rules(unittest.TestCase):
         rows = json.loads(self.report("--secret", "shop/", "--json").out)
         self.assertCountEqual([(row["outcome"], row["secret"]) for row in rows],
                               [("granted", "shop/db"), ("changed", "shop/db"), ("changed", "shop/release")])
-        other = self.report("--secret", "shop/d/", "--json")
-        self.assertEqual(json.loads(other.out), [])
-        self.assertIn("no entry was found for a secret named 'shop/d/*'", other.err)
+        self.report("--secret", "shop/d/", "--json", code=2)
+        earlier = self.report("--secret", "shop/", "--until", "2026-01-01", "--json")
+        self.assertEqual(json.loads(earlier.out), [])
+        self.assertIn("no entry was found for a secret named 'shop/*'", earlier.err)
 
     def step_7_the_json_of_other_filters_has_no_such_rows(self):
         for options in ((), ("--secret", "shop/release"), ("--signer", "*")):
             self.assertFalse([row for row in json.loads(self.report("--json", *options).out) if "type" in row])
 
     def step_8_a_node_that_may_read_no_details_finds_the_policies_too(self):
-        self.assertEqual([row["version"] for row in select(self.rules(who="c1"), name="release")], [2, 1])
+        self.assertEqual([row["version"] for row in select(self.rules(who="c1", code=4), name="release")], [2, 1])
 
     def step_8_b_a_node_that_joins_repeats_no_change(self):
         self.w.jump(2 * 3600)
@@ -148,10 +149,10 @@ class Rules(unittest.TestCase):
     def step_8_d_a_machine_that_has_connected_later_says_what_it_lacks(self):
         self.assertNotIn("knows no root", self.report(who="alice").out)
         self.w.on("bob", "connect", self.w.on("alice", "invite").out.strip())
-        self.assertRegex(self.report(who="bob").out, "is INCOMPLETE .*knows no root before version .*connected earlier")
-        self.assertIn("Not all signers of", self.report("--signer", "nobody", who="bob").out)
+        self.assertRegex(self.report(who="bob", code=4).out, "(?s)knows no root before version .*connected earlier.*is INCOMPLETE")
+        self.assertIn("Not all signers of", self.report("--signer", "no*", who="bob", code=4).out)
         for who, expected in (("alice", False), ("bob", True)):
-            rows = self.rules(who=who)
+            rows = self.rules(who=who, code=4 * expected)
             self.assertEqual([select(rows, **key)[-1]["may_lack_signers"] for key in ({"type": "roster"}, {"version": 3, "name": "release"})],
                              [expected, False])
 

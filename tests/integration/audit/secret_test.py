@@ -120,7 +120,7 @@ class Secret(unittest.TestCase):
 
     def step_4_wrong_questions(self):
         self.assertIn("--secret shop/db", self.auditor.run("audit", "report", "--json", "--operation", "shop/db", code=2).err)
-        self.assertIn("use --secret", self.auditor.run("audit", "report", "--json", "--operation", "db").err)
+        self.assertIn("use --secret", self.auditor.run("audit", "report", "--json", "--operation", "db", code=2).err)
         self.assertIn("no secret named", self.auditor.run("audit", "report", "--secret", "shop/bd", code=2).err)
         self.assertIn("no entry was found", self.auditor.run("audit", "report", "--secret", "pay/key", "--until", "2026-01-01").err)
         self.auditor.run("audit", "report", "--secret", "shop/*", code=2)

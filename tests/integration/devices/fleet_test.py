@@ -117,6 +117,13 @@ class Fleet(Case):
         grants = following.select(following.once(self.w, "--since", "1h"), event="grant", secret=SECRET)
         self.assertEqual({event["subject"] for event in grants}, set(self.names.values()))
 
+        name = self.names["vm-1"]
+        for option in ("--subject", "--workload"):
+            asked = ("audit", "report", "--json", option)
+            self.assertEqual({row["subject"] for row in json.loads(self.w.on("alice", *asked, name).out)}, {name})
+            self.assertEqual(json.loads(self.w.on("alice", *asked, name, "--since", "2200-01-01").out), [], "only the logs know it")
+            self.w.on("alice", *asked, name[:-1] + ("1" if name[-1] == "0" else "0"), code=2)
+
     def step_4_a_machine_takes_no_enrolled_name_and_no_other_prefix(self):
         self.admit_new("impostor", host_name="WEB-1.example.net")
         self.assert_opens("impostor")

@@ -10,6 +10,7 @@ target_sources(enfilade-admin PRIVATE
   audit_receipt.c
   audit_report.c
   audit_report_json.c
+  audit_report_names.c
   audit_report_notes.c
   audit_report_rules.c
   audit_report_text.c

@@ -230,6 +230,9 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
     const struct client_config *c = shelf->config;
     struct latest l = {.workload = g->device};
     bool found = false, asked = false;
+    if (g->node != NULL && node_access_find(c, g->node) == NULL)
+        return err_set(err, ERR_USAGE,
+                       "--node: there is no node '%.70s' to ask; `enfilade audit status` lists the nodes", g->node);
     TRY(choose_denial(g, c, &l, err));
 
     for (size_t i = 0; i < c->node_count; i++) {

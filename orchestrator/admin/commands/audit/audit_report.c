@@ -187,7 +187,7 @@ static int write_page(const struct audit_given *g, const struct walk_history *c,
     put_filter(g, c, &out);
     html_stats(c, &out);
     html_walks(c, &out);
-    html_changes(&c->changes, &out);
+    html_changes(c, &out);
     if (c->rules.are_wanted)
         html_rules(c, &out);
     buf_put(&out, buf_view(&nodes));
@@ -287,10 +287,12 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     TRY(walk_history_read(c, err));
     walk_history_changes_finish(&c->changes);
     walk_history_rules_finish(c);
+    known_keys_init(&c->keys, &c->history);
+    walk_history_signers_find(c);
 
     TRY(report_check_node(c, err));
     *ret_exit = judge_logs(c, print_gaps(g, c, j));
-    TRY(report_explain_empty_list(g, c, err));
+    TRY(report_explain_empty_list(g, c, *ret_exit == EXIT_INTEGRITY, err));
     if (j == NULL)
         return 0;
 
@@ -308,13 +310,18 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     return 0;
 }
 
-/* Scripts take a list for complete, and the report on a compromised workload decides which secrets are replaced. */
-static bool lacks_what_was_asked(const struct audit_given *g, const struct walk_history *c)
+/* Scripts take a list for complete, and the report on a compromised caller or key decides which secrets are replaced.
+ */
+static bool lacks_what_was_asked(const struct audit_given *g, const struct walk_history *c, bool is_for_people)
 {
     const bool is_cut = c->stats.total.all > c->most || (c->changes.is_cut && has_changes_in_json(g, c));
     if (g->json && g->count == NULL && is_cut)
         return true;
-    return g->device != NULL && g->since != NULL && report_begins_late(c);
+    if (is_for_people && (c->changes.is_cut || c->totals.is_cut))
+        return true;
+
+    const bool is_about_somebody = g->device != NULL || g->subject != NULL || g->signer != NULL;
+    return is_about_somebody && g->since != NULL && report_begins_late(c);
 }
 
 static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
@@ -325,7 +332,7 @@ static int report_work(const struct audit_given *g, struct loader *shelf, struct
     struct walk_history c = {.totals.are_wanted = is_for_people,
                              .rules.are_wanted = is_for_people || asks_for_changes(g)};
     TRY(report_gather(g, shelf, &c, j, ret_exit, err));
-    if (*ret_exit == EXIT_DONE && lacks_what_was_asked(g, &c))
+    if (*ret_exit == EXIT_DONE && lacks_what_was_asked(g, &c, is_for_people))
         *ret_exit = EXIT_UNAVAILABLE;
 
     if (prints_text(g, &c))
@@ -384,9 +391,9 @@ const struct command command_audit_report = {
                    "That also works after a secret was deleted, and an owner may ask about their own secrets.",
     .notes = audit_notes,
     .example = "enfilade audit report --since 7d --out week.html",
-    .exit_codes =
-        "0 done, 2 usage, 3 the secret is another owner's, 4 a log or a salt is missing, the JSON was cut without "
-        "--count, or with --workload the logs begin after --since, 5 a log was altered, the nodes' details differ, or "
-        "an approval, a key's input or an entry's details do not verify.",
+    .exit_codes = "0 done, 2 usage or a name that nothing knows, 3 the secret is another owner's, 4 the report is "
+                  "incomplete: a log, a salt or a signer is missing, the JSON was cut without --count, or with "
+                  "--workload, --subject or --signer the logs begin after --since, 5 a log was altered, the nodes' "
+                  "details differ, or an approval, a key's input or an entry's details do not verify.",
     .run = run,
 };

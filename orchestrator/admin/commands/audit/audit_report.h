@@ -9,12 +9,13 @@
 #include "orchestrator/cli/description.h"
 
 #define REPORT_FILTER_ROWS                                                                                             \
-    OPTION_TEXT(                                                                                                       \
-        struct audit_given, since, "since", "TIME",                                                                    \
-        "Only walks with an entry from this time on: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago."),    \
+    OPTION_TEXT(struct audit_given, since, "since", "TIME",                                                            \
+                "Only walks with an entry from this time on: 2026-12-24, 2026-12-24T19:00:00Z, or an age such as "     \
+                "30min, 7d, 1w, 6mo or 1y."),                                                                          \
         OPTION_TEXT(struct audit_given, until, "until", "TIME",                                                        \
                     "Only walks with an entry before this time. A date includes that day."),                           \
-        OPTION_TEXT(struct audit_given, device, "workload", "PATTERN", "Only walks of these workloads."),              \
+        OPTION_TEXT(struct audit_given, device, "workload", "PATTERN",                                                 \
+                    "Only walks of these workloads, or of one machine of a fleet."),                                   \
         OPTION_TEXT(struct audit_given, device, "device", "PATTERN", "Another name for --workload."),                  \
         OPTION_TEXT(struct audit_given, subject, "subject", "PATTERN",                                                 \
                     "Only walks with these subjects, such as a service account or a fleet's machine."),                \
@@ -48,7 +49,7 @@ void report_rules_print(const struct walk_history *c);
 void report_rules_put(struct json *j, const struct rule_change *row);
 
 /* audit_report_notes.c */
-#define REPORT_GAPS_MAX 16
+#define REPORT_GAPS_MAX 20
 
 struct report_gaps {
     const struct coverage *coverage;
@@ -58,6 +59,7 @@ struct report_gaps {
 };
 struct report_gaps report_list_gaps(const struct walk_history *c);
 bool report_next_gap(struct report_gaps *g, struct gap *ret); /* false when there are no more */
+bool report_lacks_entries(const struct walk_history *c);      /* Is a log missing, or a name that the filter needs? */
 bool report_begins_late(const struct walk_history *c); /* Has pruning or a restore taken the start of the period? */
 
 /* Returns "from ... to ...", without what pruning or a restore has taken. */
@@ -66,10 +68,17 @@ struct description report_period(const struct walk_history *c);
 /* Says from when on the changes of the rules are complete, and what only the feed has. */
 struct description report_rules_extent(const struct walk_history *c);
 
+/* Warns on stderr if a filter has matched nothing. ERR_REFUSED if the secret is another owner's. Unless a log was
+ * altered, which the exit code must say, it also has the errors of report_check_names. */
+MUST_CHECK int report_explain_empty_list(const struct audit_given *g, struct walk_history *c, bool is_altered,
+                                         struct err *err);
+
+/* audit_report_names.c */
 /* ERR_USAGE if the filter's pattern matches no node that the network has had. */
 MUST_CHECK int report_check_node(const struct walk_history *c, struct err *err);
-/* Warns on stderr if a filter has matched nothing. ERR_REFUSED if the secret is another owner's. */
-MUST_CHECK int report_explain_empty_list(const struct audit_given *g, const struct walk_history *c, struct err *err);
+/* For a report that is empty. ERR_USAGE if the filter has an exact name that no document and no log of any period
+ * knows. It may read the logs again. If the report lacks logs or names, the unknown name is only a warning. */
+MUST_CHECK int report_check_names(struct walk_history *c, struct err *err);
 
 /* audit_report_text.c: prints the gaps, the period, the totals, the listed walks and the changes. */
 void report_print(const struct walk_history *c);

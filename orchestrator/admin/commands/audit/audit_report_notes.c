@@ -41,28 +41,37 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
-struct description report_rules_extent(const struct walk_history *c)
+/* Returns the first root that this machine knows if the period begins before that, or else NULL. */
+static const struct document *late_root(const struct walk_history *c)
 {
-    struct description late = {""};
     const struct document *first = history_late_first_root(&c->history);
-    if (first != NULL && first->issued_ms > c->filter.since_ms)
-        late = printed_text(" This machine knows no root before version %" PRIu64
-                            " of %s, so earlier changes and signers may be missing. For those, run this on a machine "
-                            "that was connected earlier.",
-                            first->version, time_text(first->issued_ms).text);
+    return first != NULL && first->issued_ms > covered_since_ms(c) ? first : NULL;
+}
 
-    bool is_whole = !c->rules.is_cut && late.text[0] == '\0';
+static bool lacks_log(const struct walk_history *c)
+{
     struct gap gap;
     for (size_t position = 0; coverage_next_gap(&c->coverage, &position, &gap);)
-        is_whole &= !gap.is_missing;
+        if (gap.is_missing)
+            return true;
+    return false;
+}
 
+bool report_lacks_entries(const struct walk_history *c)
+{
+    const bool lacks_callers = c->stats.unknown_caller_count > 0 && node_access_owner() == NULL;
+    return lacks_log(c) || lacks_callers || c->stats.unknown_secret_count > 0 || c->history.newer_inventory.code != 0;
+}
+
+struct description report_rules_extent(const struct walk_history *c)
+{
+    const bool is_whole = !c->rules.is_cut && c->rules.unsigned_count == 0 && late_root(c) == NULL && !lacks_log(c);
     const bool lacks_details = c->stats.unknown_change_count > 0 || !may_see_all_names();
     return printed_text(
         "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
-        "changed, and what a restore has lost.%.240s",
+        "changed, and what a restore has lost.",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
-        lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "",
-        late.text);
+        lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "");
 }
 
 #define WRITTEN_WITH_DETAILS 4u /* the logs of release 0.3 and earlier have no details */
@@ -124,16 +133,28 @@ static void note_cuts(const struct walk_history *c, struct report_gaps *g)
                 c->stats.left_out_count);
     if (c->changes.is_cut)
         add_gap(g, false, "Only the newest puts and removals are listed. For others, use --until.");
-    if (c->rules.is_cut)
-        add_gap(g, true, "There are too many changes of the rules, so some are not listed. Use a shorter period.");
-    if (c->rules.unsigned_count > 0)
-        add_gap(g, false,
-                "Not all signers of %zu changes of the rules are known, so --signer omits them. The nodes no longer "
-                "have those documents, or this machine was connected after them.",
-                c->rules.unsigned_count);
     if (c->totals.is_cut)
         add_gap(g, false,
                 "The counts omit older walks, because there are too many secrets and callers. For those, use --until.");
+}
+
+/* With lacks_log, these are the cases in which report_rules_extent says INCOMPLETE. */
+static void note_rules(const struct walk_history *c, struct report_gaps *g)
+{
+    const struct document *first = c->rules.are_wanted ? late_root(c) : NULL;
+    if (first != NULL)
+        add_gap(g, true,
+                "This machine knows no root before version %" PRIu64
+                ", so earlier changes of the rules and their signers may be missing. Run this on a machine that was "
+                "connected earlier, or give --since %s.",
+                first->version, time_text(first->issued_ms + 1000).text);
+    if (c->rules.is_cut)
+        add_gap(g, true, "There are too many changes of the rules, so some are not listed. Use a shorter period.");
+    if (c->rules.unsigned_count > 0)
+        add_gap(g, true,
+                "Not all signers of %zu changes of the rules are known, so --signer omits them. The nodes no longer "
+                "have those documents, or this machine was connected after them. To skip older changes, use --since.",
+                c->rules.unsigned_count);
 }
 
 struct report_gaps report_list_gaps(const struct walk_history *c)
@@ -141,6 +162,7 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
     struct report_gaps g = {.coverage = &c->coverage};
     note_period(c, &g);
     note_cuts(c, &g);
+    note_rules(c, &g);
 
     if (c->history.newer_inventory.code != 0)
         add_gap(&g, true, "Names of workloads may be missing. %s.", c->history.newer_inventory.text);
@@ -161,7 +183,7 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 may_see_all_names() ? "Their nodes have lost, erased or withheld the names"
                                     : "Only an auditor may see the names of all walks");
     if (c->stats.unknown_caller_count > 0)
-        add_gap(&g, may_see_all_names(),
+        add_gap(&g, node_access_owner() == NULL,
                 "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their nodes have "
                 "lost, erased or withheld the names. To skip older walks, use --since.",
                 c->stats.unknown_caller_count);
@@ -171,13 +193,13 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 "were erased or lost, or are kept only on a node that is down.",
                 c->stats.nameless_count);
     if (c->stats.unknown_change_count > 0 && may_see_all_names())
-        add_gap(&g, false,
+        add_gap(&g, c->filter.has_only_changes,
                 "Puts and removals may be missing, because no node that answered has shown the details of %" PRIu64
                 " logged documents. They were erased or lost, are kept only on a node that is down, or were never "
-                "recorded by the release that logged them.",
+                "recorded by the release that logged them. To skip older ones, use --since.",
                 c->stats.unknown_change_count);
     if (names_note(c) != NULL)
-        add_gap(&g, false, "%s", names_note(c));
+        add_gap(&g, c->filter.has_only_changes && node_access_was_refused(), "%s", names_note(c));
     return g;
 }
 
@@ -193,23 +215,6 @@ bool report_next_gap(struct report_gaps *g, struct gap *ret)
 }
 
 /* ---- an empty list must not pass for "nobody has read it" if the question was the wrong one */
-
-int report_check_node(const struct walk_history *c, struct err *err)
-{
-    const char *pattern = c->filter.node;
-    const struct rosters *rosters = &c->history.rosters;
-    bool is_known = pattern == NULL;
-    for (size_t i = 0; i < c->coverage.count; i++)
-        is_known |= walk_history_matches(pattern, c->coverage.logs[i].name);
-    for (size_t i = 0; i < rosters->count; i++)
-        for (size_t k = 0; k < rosters->at[i]->roster.count; k++)
-            is_known |= walk_history_matches(pattern, rosters->at[i]->roster.nodes[k].name);
-
-    if (!is_known)
-        return err_set(err, ERR_USAGE, "--node: no roster has had a node '%s'; `enfilade audit status` lists the nodes",
-                       pattern);
-    return 0;
-}
 
 static bool is_of_other_owner(const struct walk_history *c, const char *secret)
 {
@@ -251,21 +256,18 @@ static void warn_of_filters(const struct audit_given *g)
         (void)fprintf(stderr, "\n");
 }
 
-int report_explain_empty_list(const struct audit_given *g, const struct walk_history *c, struct err *err)
+int report_explain_empty_list(const struct audit_given *g, struct walk_history *c, bool is_altered, struct err *err)
 {
     const struct walk_history_filter *f = &c->filter;
     if (c->walk_record_count > 0)
         return 0;
     if (is_of_other_owner(c, g->secret))
         return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", g->secret);
+    if (c->changes.count == 0 && !is_altered)
+        TRY(report_check_names(c, err));
     if ((f->signer != NULL && c->changes.count + c->rules.listed_count > 0) ||
         (f->matches_input != NULL && f->secret != NULL))
         return 0;
-
-    if (c->changes.is_unknown && c->changes.count == 0) /* an empty list would say that nobody has opened it */
-        return err_set(err, ERR_USAGE,
-                       "--secret: the nodes show no secret named '%s'; check the name with `enfilade secret list`",
-                       f->secret);
 
     const bool has_other_filter = walk_history_selects_walks(f) || f->node != NULL || f->signer != NULL;
     if (has_other_filter)

@@ -22,11 +22,13 @@ static void write_document(const struct status_entry *e, struct buf *out)
                    e->version);
 }
 
-static void write_title(const struct rule_change *row, struct buf *out)
+static void write_title(const struct known_keys *known, const struct rule_change *row, struct buf *out)
 {
     write_document(&row->is, out);
-    for (size_t i = 0; i < row->signers.count; i++)
-        buf_printf(out, "%s%s", i == 0 ? ", signed by " : ", ", row->signers.names[i]);
+    for (size_t i = 0; i < row->signers.key_count; i++) {
+        const struct note_key *key = row->signers.keys[i];
+        buf_printf(out, "%s%s", i == 0 ? ", signed by " : ", ", known_keys_label(known, key->name, key->public).text);
+    }
     buf_str(out, row->signers.count == 0 ? ", signers not known\n" : "\n");
 }
 
@@ -61,10 +63,10 @@ static void write_doubts(const struct rule_change *row, struct buf *out)
 }
 
 /* The first line is the title. Call buf_done afterwards. */
-static struct cursor write_lines(const struct rule_change *row, struct buf *ret)
+static struct cursor write_lines(const struct known_keys *known, const struct rule_change *row, struct buf *ret)
 {
     buf_init(ret, LINES_MAX);
-    write_title(row, ret);
+    write_title(known, row, ret);
     write_doubts(row, ret);
     buf_put(ret, row->sentences);
     return (struct cursor){buf_view(ret)};
@@ -94,7 +96,7 @@ void report_rules_print(const struct walk_history *c)
         printf("%s  ", time_text(c->rules.at[i].time_ms).text);
 
         CLEANUP(buf_done) struct buf lines;
-        struct cursor rest = write_lines(&c->rules.at[i], &lines);
+        struct cursor rest = write_lines(&c->keys, &c->rules.at[i], &lines);
         struct bytes line;
         for (const char *indent = ""; cursor_line(&rest, &line) == 0; indent = "    ")
             print_line(indent, line);
@@ -113,7 +115,7 @@ void html_rules(const struct walk_history *c, struct buf *out)
                                                                                       : "</td><td>");
 
         CLEANUP(buf_done) struct buf lines;
-        struct cursor rest = write_lines(row, &lines);
+        struct cursor rest = write_lines(&c->keys, row, &lines);
         struct bytes line;
         for (const char *tag = "b"; cursor_line(&rest, &line) == 0; tag = "div") {
             buf_printf(out, "<%s>", tag);

@@ -28,7 +28,7 @@ static void print_change(const struct walk_history *c, const struct secret_chang
 {
     const bool has_version = row_parts_has_version(bytes_str(change->action));
     print_start(change->time_ms, change->action, has_version ? number_text(change->version).text : "-");
-    printf("  signed by %s", change->signer);
+    printf("  signed by %s", walk_history_signers_label(c, change).text);
     print_secret(c, change->secret);
     printf("\n");
     if (change->held_by != NULL)

@@ -15,7 +15,7 @@ const char *html_denial_words(uint64_t wire_code);
 void html_walks(const struct walk_history *c, struct buf *out);
 /* html_nodes.c: logs, mirrors and forks. It queries the nodes, and returns how many proofs of forks they have. */
 size_t html_nodes(const struct walk_history *c, const struct audit_trust *trust, struct buf *out);
-void html_changes(const struct secret_changes *s, struct buf *out);
+void html_changes(const struct walk_history *c, struct buf *out);
 
 /* audit_report_rules.c */
 void html_rules(const struct walk_history *c, struct buf *out);
