@@ -96,14 +96,13 @@ class Filters(unittest.TestCase):
         for who in ("alice", "carol"):
             adding.run(w, who, "add --replace bob=bob", more=line)
         w.settle()
-        adding.agree(w, ("alice", "bobs-laptop"), "remove web-1 --force")
+        adding.agree(w, ("alice", "bobs-laptop"), "remove heidi")
 
         signers = re.findall(r"(?m)^\S+Z  .*, signed by .*bob \((\w+ key \w+)\)", self.report("--outcome", "changed").out)
         self.assertEqual(set(signers), {f"current key {self.key_id(line)}", f"former key {self.key_id(adding.lines(w, 'bob'))}"})
 
     def step_7_those_who_have_left_are_still_known(self):
-        w = self.w
-        adding.agree(w, ("alice", "carol"), "remove heidi")
+        adding.agree(self.w, ("alice", "carol"), "remove web-1 --force")
         for given in (("--workload", "web-1"), ("--signer", "heidi")):
             self.assertEqual(self.rows(*given, *FUTURE), [])
             self.assertNotEqual(self.rows(*given), [])
