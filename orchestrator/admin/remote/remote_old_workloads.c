@@ -53,13 +53,6 @@ static bool is_last_grant(struct rows rows, size_t i)
     return i == 0 || !hash_equal(rows.at[i].key_hash, rows.at[i - 1].key_hash);
 }
 
-static bool is_since(const struct row *row, uint64_t since_ms)
-{
-    uint8_t since[8];
-    u64be_put(since_ms, since);
-    return memcmp(row->time, since, sizeof(since)) >= 0;
-}
-
 static bool is_anonymous(const struct row *row)
 {
     return bytes_is_zero(BYTES_OF(row->key_hash));
