@@ -1,6 +1,7 @@
 /* options: the command-line parser of all our programs. */
 #include "common/base/options.h"
 #include "common/base/abort_unless.h"
+#include "common/base/duration.h"
 #include <ctype.h>
 #include <string.h>
 
@@ -31,16 +32,14 @@ static void mark_overridden(struct options *p)
     p->overridden |= UINT64_C(1) << row;
 }
 
-/* The only optional values are durations. In `--wait 40s` the next argument is one, and in `--wait shop/db` it is not.
- */
+/* Only durations are optional. In `--wait 40s` the next argument is one, and in `--wait shop/db` it is not. */
 static bool has_optional_value_next(const struct options *p)
 {
     if (p->next == p->argc)
         return false;
 
     const char *next = p->argv[p->next];
-    const bool is_duration = isdigit((unsigned char)next[0]) && next[strspn(next, "0123456789dhms")] == '\0';
-    return is_duration || strcmp(next, p->option->implied) == 0;
+    return duration_parse(next, &(uint64_t){}) == 0 || strcmp(next, p->option->implied) == 0;
 }
 
 /* attached is the value if it was part of the option's own argument, and otherwise NULL. */

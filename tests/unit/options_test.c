@@ -97,6 +97,9 @@ static void an_optional_value_is_attached_or_a_duration(void **state)
     assert_int_equal(parse(strict, "--wait 1m30s 5s", &r), 0);
     assert_string_equal(r.wait, "1m30s");
     assert_int_equal(r.operands.count, 1);
+    assert_int_equal(parse(strict, "--wait 30min", &r), 0);
+    assert_string_equal(r.wait, "30min");
+
     assert_int_equal(parse(strict, "--wait forever", &r), 0);
     assert_int_equal(r.operands.count, 0);
     assert_int_equal(parse(strict, "name --wait", &r), 0);
