@@ -1,6 +1,7 @@
 # releases: builds the programs of an earlier release from its commit, once for each machine.
 """    old = releases.programs(releases.LAST)     # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
+import functools
 import hashlib
 import os
 import pathlib
@@ -36,6 +37,7 @@ def require_commit(commit: str) -> None:
         raise RuntimeError(f"this test needs commit {commit}, which git does not find here; in a shallow clone, run git fetch --unshallow")
 
 
+@functools.cache  # A test's network may later hide /usr/local, and with it the compiler that identifies the build.
 def programs(release: str, build_type: str = "None") -> pathlib.Path:
     """Takes the number of a release, or any commit. Tests that run at the same time wait for one build. The default is unoptimised."""
     if os.environ.get("ENFILADE_IN_CI"):
