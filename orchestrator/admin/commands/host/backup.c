@@ -357,8 +357,8 @@ static int run_with_keys(struct node_command *o, struct operands operands, const
         return err_set(
             err, ERR_USAGE,
             "nothing was saved, because the node's keys would not be encrypted. Add --recipient with the public "
-            "key that `age-keygen -o backup.key` prints, or --plaintext for a directory that anybody who gets "
-            "it can use%s",
+            "key that `age-keygen -o backup.key` prints on your own machine. Add --plaintext instead only if "
+            "another tool will encrypt the directory%s",
             alternative);
     if (o->is_plaintext && (o->recipients.count > 0 || looks_encrypted || str_equal(to, BACKUP_FILE_OUTPUT)))
         return err_set(
@@ -434,18 +434,16 @@ const struct command command_node_backup = {
         "envelopes, large values and collateral. It does not include the log, which the mirrors have. The node keeps "
         "running. The command saves nothing if SoftHSM's files lack a key, or are not where softhsm_conf in "
         "tokend.yaml says.\n\n"
-        "The keys need --recipient or --plaintext. FILE is a tar archive that age has encrypted. Meanwhile the keys "
-        "are "
-        "in /dev/shm, and the data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key ends with an "
-        "error. It is still written, but beside an earlier FILE and not over it. An earlier FILE that this node has "
-        "not "
-        "written is renamed. With -, the archive goes to standard output, which must not be a terminal, and the result "
-        "goes to standard error.\n\n"
-        "Status counts a backup only if it would outlive the host. One in memory, or on the file system of the store "
-        "or "
-        "of the saved keys, counts only if /etc/enfilade/" BACKUP_STORAGE_COPIED " lists its directory or one above "
-        "it. Write there, as absolute paths on separate lines, the directories that another tool copies off the host. "
-        "Standard output and a plaintext directory count only once --check has passed on them.\n\n"
+        "The keys need --recipient or --plaintext. FILE is a tar archive that age has encrypted. Meanwhile the "
+        "keys are in /dev/shm, and the data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key "
+        "ends with an error. It is still written, but beside an earlier FILE and not over it. An earlier FILE "
+        "that this node has not written is renamed. With -, the archive goes to standard output, which must not "
+        "be a terminal, and the result goes to standard error.\n\n"
+        "Status counts a backup only if it would outlive the host. One in memory, or on the file system of the "
+        "store or of the saved keys, counts only if /etc/enfilade/" BACKUP_STORAGE_COPIED " lists its directory "
+        "or one above it. Write there, as absolute paths on separate lines, the directories that another tool "
+        "copies off the host. Standard output and a plaintext directory count only once --check has passed on "
+        "them.\n\n"
         "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, settings "
         "and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a week later.",
     .example = "enfilade node backup /mnt/stick/n1-keys.age --recipient age1...\n"
