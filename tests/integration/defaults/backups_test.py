@@ -149,7 +149,8 @@ class Backups(unittest.TestCase):
 
     def test_no_key_is_written_without_encryption(self):
         host = self.host_without_backups("n4")
-        for command in ("backup keys", "move moved", "backup keys.age --plaintext", "backup - --plaintext", "move moved.age --recipient age1mistyped"):
+        for command in ("backup keys", "move moved", "backup keys.age --plaintext", "backup - --plaintext",
+                        "move moved.age --recipient age1mistyped"):
             with self.subTest(command):
                 self.assertNotEqual(host.run(f"enfilade node {command}", code=None, seconds=90).code, 0)
                 self.assertEqual(host.run("ls").out, "")
@@ -185,8 +186,10 @@ class Backups(unittest.TestCase):
         self.assert_no_key_was_on_disk(host)
 
         # An archive that was made by hand may have any name, and lacks the data if release 0.3 wrote it.
-        host.run(f"cd /dev/shm; age -d -i {KEY_PATH} ~/keys.age | tar -x; mv key-backup data; tar -c ./data | age -r {backups.recipient()} >~/named.age;"
-                 f"cd data; rm -r data public-keys; sed -i /public-keys/d SHA256SUMS; cd ..; tar -c data | age -r {backups.recipient()} >~/old.age; rm -r data")
+        host.run(f"""cd /dev/shm; age -d -i {KEY_PATH} ~/keys.age | tar -x; mv key-backup data
+            tar -c ./data | age -r {backups.recipient()} >~/named.age
+            rm -r data/data data/public-keys; sed -i /public-keys/d data/SHA256SUMS
+            tar -c data | age -r {backups.recipient()} >~/old.age; rm -r data""")
         for file, count in (("named.age", 1), ("old.age", 0)):
             self.assertEqual(json.loads(host.run(f"{strict}{CHECK}{file} --json").out)["secrets"], count)
             self.assert_no_key_was_on_disk(host)

@@ -13,7 +13,7 @@ import cases
 import hardware_keys
 import machines
 import renewing
-from setup_page import NAME, VALUE, blocks_of
+from setup_page import NAME, VALUE
 from story import story
 from world import TOP, until
 
