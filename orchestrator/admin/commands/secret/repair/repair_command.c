@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/subprocess.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/restore_floor.h"
 #include "common/documents/roster_successors.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/admin.h"
@@ -18,6 +19,7 @@
 #include "orchestrator/admin/publish/renew.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/path.h"
 #include "orchestrator/client/remote/remote_config.h"
 #include <string.h>
@@ -40,6 +42,7 @@ struct invocation {
     struct remote *remote;
     struct description advice;    /* about a replacement that waits for this repair */
     struct description unremoved; /* the replaced nodes that no change is about to remove */
+    struct description unasked;   /* the options for the roster's lines that this run leaves alone */
 };
 
 /* ---- the nodes that are being replaced */
@@ -101,7 +104,9 @@ static bool is_replaced(const struct repair_wishes *wishes, const char *node)
     return false;
 }
 
-/* A successor that is revoked or leaves gives its shares back, so a later line counts before an earlier one. */
+/* A successor that is revoked or leaves gives its shares back, so a later line counts before an earlier one.
+ * A restore drops the change that would have named the replacement. In other networks, a line may name a spare node
+ * that is meant to take over only after a failure. */
 static void add_unfinished(struct invocation *c, const struct change_pending *pending)
 {
     const struct document *roster = shelf_roster(c->remote->shelf), *status = shelf_last_status(c->remote->shelf);
@@ -114,6 +119,11 @@ static void add_unfinished(struct invocation *c, const struct change_pending *pe
             !change_waiting_is_unfinished(pending, roster, line))
             continue;
 
+        if (restore_floor_of(roster->version) == 0) {
+            description_add(&c->unasked, " ", "--replace %s=%s", line->replaced, line->successor);
+            continue;
+        }
+
         struct repair_replacement *r = &wishes->replacements[wishes->replacement_count++];
         *r = (struct repair_replacement){.is_preferred = true};
         WORDS_COPY(r->node, line->replaced);
@@ -125,7 +135,7 @@ static void add_unfinished(struct invocation *c, const struct change_pending *pe
 static int find_replacements(struct invocation *c, struct err *err)
 {
     c->wishes.replacement_count = 0;
-    c->unremoved = (struct description){};
+    c->unremoved = c->unasked = (struct description){};
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
 
@@ -299,6 +309,10 @@ static int repair(struct invocation *c, struct err *err)
 {
     TRY(open_remote(c, err));
     TRY(run_passes(c, err));
+    if (c->unasked.text[0] != '\0')
+        warnings_add("the counts leave out the shares of nodes that have a successor, but that no change is about to "
+                     "remove. To move those, repeat this command with `%s`",
+                     c->unasked.text);
 
     if (c->network != NULL && !c->wishes.is_dry_run)
         TRY(repair_files_update(c->remote, path_in(c->network, "config").text, err));
@@ -337,8 +351,8 @@ static int run(void *arguments, struct operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_LIST(struct invocation, replacements, "replace", "OLD[=NEW]",
                 "Also move the shares of OLD, and with =NEW only to that node. Can be repeated. It is not needed for a "
-                "node that is revoked or removed, that a signed change is about to remove, or whose successor the "
-                "roster names.",
+                "node that is revoked or removed, that a signed change is about to remove, or that has a "
+                "successor in a network that was restored.",
                 .keys = &cli_first_of_each_key),
     OPTION_FLAG(struct invocation, wishes.is_dry_run, "dry-run",
                 "Only report what would be repaired, and what is missing."),
