@@ -37,8 +37,8 @@ def digest(value):
 
 
 class EveryKind(TeamNodes):
-    def __init__(self, name):
-        super().__init__(name)
+    def __init__(self, name, **options):
+        super().__init__(name, **options)
         self.values = {}       # {(name, version): bytes}
         self.names = set()
         self.ciphertexts = {}  # {plaintext: what the bridge has made of it}
@@ -156,6 +156,15 @@ class EveryKind(TeamNodes):
         self.on("heidi", "secret", "rollback", name, good)
 
     # ---- what opens
+
+    def approved(self, *command, **how):
+        """Runs a command of web-2 while two administrators approve its request."""
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            running = pool.submit(self.on, "web-2", *command, **how)
+            [request] = until(lambda: json.loads(self.on("alice", "approve", "--json").out), 20, "the request waits")
+            for who in ("alice", "bob"):
+                self.on(who, "approve", "yes", request["id"])
+            return running.result()
 
     def outcome(self, workload, name, version=None):
         return outcome(self, workload, name, version)

@@ -1,8 +1,7 @@
 #!/usr/bin/python3
-# every_kind_test: every kind of secret and version goes through a backup and the loss of all hosts, and then opens for the same workloads.
+# every_kind_test: every kind of secret and version opens for the same workloads after the loss of all hosts, and after an export and an import.
 """The hosts are lost while a policy is halted and the replacement of n4 waits for its repair. The backups of keys are older than c1's
 backup of the data, and have an earlier state."""
-import concurrent.futures
 import json
 import re
 import shutil
@@ -13,7 +12,7 @@ import backups
 import every_kind
 import repairs
 import world
-from every_kind import BRIDGE_KEY, FILES, ORDERS, EveryKind, digest
+from every_kind import BRIDGE_KEY, FILES, FIRST_POLICY, ORDERS, EveryKind, digest
 from story import story
 from team_nodes import NODES
 from world import until
@@ -26,6 +25,10 @@ CURRENT = {
     "stage-1": {"shop/staged": 1} | {f"shop/moved-{number}": 3 for number in range(ORDERS)},
     "web-2": {},
 }
+LEFT_OUT = {"shop/large", "shop/expired", "shop/planted", "release/app"}  # The list must name these.
+CLOSED = {"shop/removed", "shop/blocked", "shop/held"}
+WITH_RULES = {"shop/ending", "pay/card", *CURRENT["stage-1"]}
+OWNERS = {"shop/": "heidi", "pay/": "ivan", "release/": "judy"}
 
 
 def without_deletions(history):
@@ -40,11 +43,10 @@ class Everything(unittest.TestCase):
         cls.w = EveryKind("every-kind")
         cls.addClassCleanup(cls.w.close)
         cls.shared = backups.storage(cls.w, "shared")
-        cls.before = {}
+        cls.before, cls.listed = {}, {}
 
     def histories(self):
-        owners = {"shop": "heidi", "pay": "ivan", "release": "judy"}
-        return {name: without_deletions(json.loads(self.w.on(owners[name.partition("/")[0]], "secret", "history", name, "--json").out))
+        return {name: without_deletions(json.loads(self.w.on(OWNERS[name.partition("/")[0] + "/"], "secret", "history", name, "--json").out))
                 for name in self.w.names if not name.startswith("lab/")}
 
     def assert_opens(self, workload, name, version, *, by_number=False):
@@ -119,6 +121,48 @@ class Everything(unittest.TestCase):
                              cwd=w.home("web-2"))
         self.assertEqual(done.code, 0, done.err)
 
+    def step_3a_the_export_names_what_it_would_lose(self):
+        w, left_out, with_rules = self.w, set(), set()
+        for prefix, owner in OWNERS.items():
+            refused = w.on(owner, "secret", "list", prefix, "--export", "--leave", "older", code=2)
+            self.assertEqual(refused.out, "")
+            left_out.update(re.findall(r"\((?:keys|large|closed)\): version 1 of (\S+)", refused.err))
+            with_rules.update(re.findall(r"\(rules\): these rules of (\S+):", refused.err))
+        self.assertEqual((left_out, with_rules), (LEFT_OUT, WITH_RULES))
+
+        for prefix in ("shop/", "pay/"):
+            command = (OWNERS[prefix], "secret", "list", prefix, "--export", "--leave")
+            self.assertEqual(w.on(*command, "keys,large,older,closed", code=2).out, "")
+            self.listed[prefix] = w.on(*command, "keys,large,older,closed,rules").out
+
+    def part(self, prefix, is_wanted):
+        """The list without the lines of the other secrets."""
+        lines = self.listed[prefix].splitlines(keepends=True)
+        return "".join(line for line in lines if not line.startswith(prefix) or is_wanted(line.split()[0])).encode()
+
+    def step_3b_another_network_imports_it(self):
+        """As the manual says, the secrets with rules of their own are exported in parts, and get those rules again."""
+        w, other = self.w, EveryKind("every-import", nodes=2, tpm=False)
+        self.addCleanup(other.close)
+
+        # Only the nodes know of the hold on shop/held. So the list has it, and the export fails until its line is deleted.
+        held = w.on("web-1", "run", "--export", "shop/", "--", "cat", stdin=self.part("shop/", lambda name: name == "shop/held"), code=2)
+        self.assertEqual(held.out, "")
+        for workload, is_wanted, rules in (("web-1", lambda name: name not in WITH_RULES | {"shop/held"}, FIRST_POLICY),
+                                           ("web-1", lambda name: name == "shop/ending", (*FIRST_POLICY, "--expires", "365d")),
+                                           ("stage-1", lambda name: name in CURRENT["stage-1"], ("--policy", "staging"))):
+            exported = w.on(workload, "run", "--export", "shop/", "--", "cat", stdin=self.part("shop/", is_wanted)).out
+            other.on("heidi", "secret", "import", "shop/", *rules, stdin=exported.encode())
+        exported = w.approved("run", "--export", "pay/", "--", "cat", stdin=self.listed["pay/"].encode()).out
+        other.on("ivan", "secret", "import", "pay/", stdin=exported.encode())
+
+        other.names = {name for name in w.names if not name.startswith("lab/")}
+        opens = other.survey()
+        self.assert_same(opens, {key: "not-found" if key[1] in LEFT_OUT | CLOSED else self.before["opens"][key] for key in opens})
+        self.assertEqual(other.approved("secret", "get", "pay/card").out.encode(), w.values["pay/card", 1])
+        self.assert_unpacks(other, "imported")
+        self.assert_decrypts(other)
+
     def step_4_a_plain_repair_finishes_the_replacement(self):
         w = self.w
         change = json.loads(w.on("alice", "plan", "--lift-halt", "policy/erin", "--sign", "--yes", "--json").out)["id"]
@@ -158,12 +202,7 @@ class Everything(unittest.TestCase):
         for name in ("lab/former", "lab/removed"):
             self.assert_opens("web-2", name, 1)
 
-        with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            opening = pool.submit(w.on, "web-2", "secret", "get", "pay/card")
-            [request] = until(lambda: json.loads(w.on("alice", "approve", "--json").out), 20, "the request waits")
-            for who in ("alice", "bob"):
-                w.on(who, "approve", "yes", request["id"])
-            self.assertEqual(opening.result().out.encode(), w.values["pay/card", 1])
+        self.assertEqual(w.approved("secret", "get", "pay/card").out.encode(), w.values["pay/card", 1])
 
 
 if __name__ == "__main__":
