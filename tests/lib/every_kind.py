@@ -47,7 +47,8 @@ class EveryKind(TeamNodes):
         self.enroll("web-2", tpm=False)
         for who in ("ivan", "judy", "erin", "dave"):
             self.connect(who)
-        self.add("ivan erin", "--team pay/=ivan --team lab/=erin --approvers pay/=alice,bob,carol --workloads web-2 --for pay/,lab/", "ivan erin web-2")
+        self.add("ivan erin", "--team pay/=ivan --team lab/=erin --approvers pay/=alice,bob,carol --workloads web-2 --for pay/,lab/",
+                 "ivan erin web-2")
         self.add("judy", "--team release/=judy --signing-keys --workloads web-2 --for release/", "judy")
         for workload in WORKLOADS:  # Each learns all owners, so that only the nodes refuse it.
             self.on(workload, "enroll", "--dir", self.etc(workload))
@@ -186,7 +187,8 @@ def outcome(w, workload, name, version=None):
 
 @contextlib.contextmanager
 def bridge(w, workload="web-1"):
-    running = bridges.Bridge([bridges.PROGRAM, "vault", "--socket", w.dir / "bridge.sock", "--key", BRIDGE_KEY], w.env_of(workload), w.dir / "bridge.log")
+    arguments = [bridges.PROGRAM, "vault", "--socket", w.dir / "bridge.sock", "--key", BRIDGE_KEY]
+    running = bridges.Bridge(arguments, w.env_of(workload), w.dir / "bridge.log")
     try:
         yield running
     finally:

@@ -85,7 +85,8 @@ class Everything(unittest.TestCase):
         self.before.update(opens=w.survey(), histories=self.histories(), key=w.on("web-2", "sign", "release/app", "--public").out)
         opened = {(workload, name): result for (workload, name, version), result in self.before["opens"].items()
                   if version is None and result.startswith("sha256:") and name not in ("shop/files", "release/app")}
-        self.assertEqual(opened, {(workload, name): digest(w.values[name, version]) for workload in CURRENT for name, version in CURRENT[workload].items()})
+        self.assertEqual(opened, {(workload, name): digest(w.values[name, version])
+                                  for workload in CURRENT for name, version in CURRENT[workload].items()})
 
     def step_2_all_hosts_are_lost_and_restored(self):
         w = self.w
