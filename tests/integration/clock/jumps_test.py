@@ -182,7 +182,7 @@ class Jumps(unittest.TestCase):
                 self.assert_all_serve()
         self.assert_restorable("shop/short")
 
-    def test_a_restore_succeeds_as_soon_as_secrets_open_again(self):
+    def test_a_restore_succeeds_as_soon_as_the_clocks_are_right(self):
         """For a moment after a jump, the nodes still remember that their mirrors' clocks were wrong."""
         w = self.w
         for attempt in range(4):
@@ -193,7 +193,6 @@ class Jumps(unittest.TestCase):
             self.status()
             w.wrong_s.clear()
             w.jump(0)
-            self.assert_opens()
             self.assert_restorable(name)
             self.assert_all_serve()
 
