@@ -151,10 +151,12 @@ class EarlierVersions(Case):
         name = setup_page.NAME
         self.addCleanup(net.close)
         net.export("carol")
-        net.do("carol", "policy new --defaults --name guarded --workloads web-1 --approvers alice,bob,carol --approvals 2 >exported/policies/guarded.yaml")
+        net.do("carol", "policy new --defaults --name guarded --workloads web-1 --approvers alice,bob,carol --approvals 2 "
+                        ">exported/policies/guarded.yaml")
         net.do("carol", "plan exported/network.yaml --sign", seconds=90)
         net.sign("alice")
-        until(lambda: net.do("carol", f"secret put {name} --policy guarded --earlier keep", stdin=b"guarded", code=None).code == 0, 20, "the policy is active")
+        until(lambda: net.do("carol", f"secret put {name} --policy guarded --earlier keep", stdin=b"guarded", code=None).code == 0,
+              20, "the policy is active")
         self.await_protection(name)
         self.assertEqual(net.do("web-1", f"secret get {name} --version 1").out, VALUE)
 

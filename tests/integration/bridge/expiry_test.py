@@ -68,7 +68,8 @@ class Expiry(unittest.TestCase):
     def step_1_old_and_new_keys_work_together(self):
         self.site.new_key(NEW, "--expires", "1h")
         before = self.site.secrets(NEW)
-        self.assertEqual((self.site.key_command(NEW, "--expires", "600s").code, self.site.secrets(NEW)), (2, before), "an earlier end needs --earlier")
+        self.assertEqual((self.site.key_command(NEW, "--expires", "600s").code, self.site.secrets(NEW)), (2, before),
+                         "an earlier end needs --earlier")
         self.ciphertexts[NEW] = self.start().encrypt(NEW, b"text")
         self.check_decryption()
 

@@ -131,8 +131,8 @@ class Values(unittest.TestCase):
 
     def test_a_line_with_a_newline_replaces_no_value(self):
         self.put("echoed", b"right")
-        for value in (b"hunter2\n", b"hunter2\r\n", b"hunter2\n\n", "p\u00e4ss word\n".encode(), b"#hunter2\n", b"{hunter2}\n", b'"hunter2"\n', b"1234\n",
-                      b"aHVudGVyMjI=\n", b"NB2W45DFOIZA====\n", b"Xk3=a$bC9\n", b"x" * 70000 + b"\n"):
+        for value in (b"hunter2\n", b"hunter2\r\n", b"hunter2\n\n", "p\u00e4ss word\n".encode(), b"#hunter2\n", b"{hunter2}\n", b'"hunter2"\n',
+                      b"1234\n", b"aHVudGVyMjI=\n", b"NB2W45DFOIZA====\n", b"Xk3=a$bC9\n", b"x" * 70000 + b"\n"):
             with self.subTest(value[:20]):
                 refused = self.put("echoed", value, code=None)
                 self.assertEqual((self.get("echoed"), refused.code), (b"right", 2))
@@ -238,7 +238,8 @@ class Values(unittest.TestCase):
 
     def test_wait_takes_a_duration_after_a_space_too(self):
         self.put("awaited", b"value")
-        for words in (("--wait", "40s", "--env", "V=shop/awaited", "--", "sh", "-c", 'printf %s "$V"'), ("--wait", "shop/awaited", "--", "sh", "-c", "cat <&3")):
+        for words in (("--wait", "40s", "--env", "V=shop/awaited", "--", "sh", "-c", 'printf %s "$V"'),
+                      ("--wait", "shop/awaited", "--", "sh", "-c", "cat <&3")):
             self.assertEqual(self.workload("run", *words).stdout, b"value")
 
     def test_a_repeated_option_drops_no_value(self):

@@ -101,7 +101,7 @@ class Enroll(unittest.TestCase):
 
     def step_4_running_it_again_updates_the_pins_and_keeps_other_settings(self):
         path = self.w.etc("web-1") / "client.yaml"
-        path.write_text(path.read_text() + "deadline_s: 77 # ours\n" + "operations: [{name: lab/key}, {name: shop/db}]\n")  # lab/ has no owner there yet
+        path.write_text(path.read_text() + "deadline_s: 77 # ours\noperations: [{name: lab/key}, {name: shop/db}]\n")  # lab/ has no owner there yet
         before = self.config("web-1")
         self.w.on("frank", "secret", "put", "shop/db", stdin=b"open sesame")
         self.assertEqual(self.w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
