@@ -23,7 +23,7 @@ class Emergency(Case):
                                    ("frank", "halt network", "give the status key with --key"),
                                    ("c1", "revoke web-1 wbe-2", "has the name 'wbe-2'"),
                                    ("c1", "revoke --node web-1", "no node 'web-1'"),
-                                   ("c1", "revoke --node --workload web-1", "at most one"),
+                                   ("c1", "revoke --node --member web-1", "no name for --node or --member"),
                                    ("c1", "revoke --standing web-1", "standing approval"),
                                    ("c1", "halt web-1", "`enfilade revoke` stops a workload"),
                                    ("c1", "halt policy/n1", "no policy 'n1'"),
