@@ -105,7 +105,7 @@ struct description known_keys_label(const struct known_keys *k, const char *name
 {
     const struct known_key *namesakes = NULL;
     const size_t count = known_keys_find(k, name, &namesakes);
-    if (count < 2)
+    if (namesakes == NULL || count == 1)
         return printed_text("%s", name);
 
     for (size_t i = 0; public != NULL && i < count; i++) {

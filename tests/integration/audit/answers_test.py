@@ -127,7 +127,7 @@ class Erasure(Network):
         count, = counts  # each had the same names
         self.assertGreaterEqual(count, 12, "two puts in four logs, and two openings in two")
         self.assertEqual(self.named(), ["shop/later"])
-        self.assertIn("Note: Puts and removals may be missing", self.report("--signer", "carol").out)
+        self.assertIn("MISSING: Puts and removals may be missing", self.report("--signer", "carol", code=4).out)
 
 
 if __name__ == "__main__":

@@ -117,9 +117,9 @@ class ReportTest(unittest.TestCase):
 
     def test_a_time_without_walks(self):
         page = w.tmp / "empty.html"
-        audit("report", "--out", page, "--until", day(self.truth[-1].time_ms - 9 * DAY_MS), "--device", "<b>")
+        audit("report", "--out", page, "--until", day(self.truth[-1].time_ms - 9 * DAY_MS), "--device", "<b>*")
         self.assertIn("<b>0</b> walks", page.read_text())
-        self.assertIn("with workload <b>&#60;b&#62;</b>", page.read_text())
+        self.assertIn("with workload <b>&#60;b&#62;*</b>", page.read_text())
 
 
 class Quiet(http.server.SimpleHTTPRequestHandler):

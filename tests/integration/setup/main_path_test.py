@@ -85,7 +85,8 @@ class MainPath(unittest.TestCase):
         until(lambda: "policy carol before" not in self.net.do("alice", "network status --json", code=None).out, 5, "the nodes know of the grant")
 
         for name, lacks_names in (("alice", False), ("c1", True)):  # the nodes show no names to a status key
-            self.assertEqual("refused or unfinished" in self.net.do(name, "audit report --json --workload web-1", code=4 * lacks_names).err, lacks_names)
+            done = self.net.do(name, "audit report --json --workload web-1", code=4 * lacks_names)
+            self.assertEqual("refused or unfinished" in done.err, lacks_names)
 
         for command in ("secret list shop/", "secret history shop/db", "secret show shop/db", "audit report --secret shop/db", "audit verify",
                         "network status --without n2", "secret rm shop/db --yes", "secret restore shop/db"):

@@ -139,7 +139,7 @@ class Failures(Case):
         for node in self.w.entries:
             direct.publish(node, *notes)
         report = self.s.report()
-        self.assertEqual((report["secret_count"], len(report["secrets"])), (1104, 1024))
+        self.assertEqual((report["secret_count"], len(report["secrets"])), (1104, 1104))
         self.assertEqual([one["id"] for one in report["secrets"] if one["at_risk"]], ["f" * 32])
         text = self.watcher.run("network", "status", "--without", "n3", code=None).out
         self.assertRegex(text, r"each of .* and \d{3,} more, owned by")

@@ -16,7 +16,6 @@
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/versions/versions_lists.h"
-#include <jansson.h>
 #include <string.h>
 
 #define GROWTH 8u /* of the period from one search to the next, so that all together cost little more than the last */
