@@ -4,7 +4,6 @@
 
 /* SaltsGet.with_details */
 #define SALTS_ONLY_DOCUMENTS 2u
-#define SALTS_LEVEL_6_DETAILS 3u /* it has the same effect as 1 */
 
 /* SaltsGet.with_inputs */
 #define SALTS_WITH_ENDINGS 2u /* and the inputs */

@@ -20,7 +20,7 @@ void row_finder_init(struct row_finder *f, const struct history *h, const char *
 {
     *f = (struct row_finder){.history = h,
                              .author = author,
-                             .question = {.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS},
+                             .question = {.with_inputs = SALTS_WITH_ENDINGS, .with_details = true},
                              .pages = alloc_zeroed(h->shelf->config->node_count + 1, sizeof(*f->pages))};
 }
 

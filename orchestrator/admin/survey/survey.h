@@ -126,7 +126,6 @@ struct survey {
     struct access_network network;
     struct access_findings access; /* what single people can do */
 
-    const struct old_workloads *old_workloads; /* only `network status` sets it */
     struct remote_consents consents;
     struct change_pending changes;
     struct err changes_error;
