@@ -95,7 +95,7 @@ class Readers(setup_page.Network):
         if "--lift-revocation web-1" in script and "bob" in self.answer(name, "network status")["signer"]:
             self["bob"].run("enfilade revoke web-1; enfilade halt network")  # what the thief of a status key has done
         if "backup.key" in script:
-            self[name].run("cat >/dev/shm/backup.key", stdin=self.backup_key.encode())
+            self[name].run("install -m 600 /dev/stdin /dev/shm/backup.key", stdin=self.backup_key.encode())
         if "node restore keys.age" in script:
             self.carry("n2", "keys.age", name)
             self["n2"].power_off()

@@ -225,8 +225,8 @@ const struct command command_audit_lookup = {
     .example = "enfilade audit lookup release.tar.gz",
     .exit_codes =
         "0 one of the walks was granted, 2 usage or a name that nothing knows, 3 none was, 4 a log is missing, or none "
-        "was found but the input of "
-        "some walks is unknown on this host, 5 a log was altered, or an approval or a key's input does not verify.",
+        "was found but the input of some walks is unknown on this host, 5 a log was altered, or an approval or a key's "
+        "input does not verify.",
     .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_DOCUMENTS, .work = lookup_work},
     .run = audit_run_command,
 };
