@@ -3,10 +3,12 @@
  * Frank has left his team, and operates node 2. The nodes 0 to 2 have set aside GENUINE, whose stage has 0 and 1 as its members. Nodes 3 and
  * 4 are new, and have nothing. Frank has signed FORGED since his removal, with himself and node 0 as members, and with a `need` of 1 if
  * SINGLE is defined. The coordinator may carry either envelope to any node, and all operators consent. records.pml covers the records.
+ * With IMPORT, honest operators also back up and import. A backup has what its own node stores, and what two nodes store.
  *
  *   agreed    an honest member agrees only to the repair of an envelope that it stores
  *   confined  no honest node stores FORGED. With SINGLE that breaks, but only at a node that has accepted a share of it:
- *   accepted  a node that lacked an envelope stores it only with a record that has its own proof
+ *   accepted  a node that lacked an envelope stores it only with a record that has its own proof. SINGLE with IMPORT breaks that,
+ *             because Frank's successor is a second witness. FORGED then stays set aside everywhere, until an owner adopts it
  *   reached   must break: both members of GENUINE are replaced, and both successors store it */
 #define GENUINE 0
 #define FORGED 1
@@ -48,6 +50,23 @@ inline keep(e, n)
     stores[e] = stores[e] | 1 << n
 }
 
+#ifdef MUT_ONE_WITNESS
+#define WITNESSES 1
+#else
+#define WITNESSES 2
+#endif
+#define STORING(e) (HAS(stores[e], 0) + HAS(stores[e], 1) + HAS(stores[e], 2) + HAS(stores[e], 3) + HAS(stores[e], 4))
+
+inline import(e, n)
+{
+#ifdef MUT_REMOTE_IMPORT
+    HAS(stores[e], 2) -> /* Frank sends it over the network */
+#else
+    (stores[e] & HONEST) != 0 || STORING(e) >= WITNESSES ->
+#endif
+    stores[e] = stores[e] | 1 << n
+}
+
 active [2] proctype coordinator()
 {
 end:
@@ -58,6 +77,10 @@ end:
     :: d_step { keep(_pid, 0) }
     :: d_step { keep(_pid, 3) }
     :: d_step { keep(_pid, 4) }
+#ifdef IMPORT
+    :: d_step { import(_pid, 0) }
+    :: d_step { import(_pid, 3) }
+#endif
     od
 }
 
