@@ -107,7 +107,11 @@ class Party:
         return self.propose(lambda file, _: file["workloads"].append(self.w.new_rows["pay-9"]), "--skip-tpm-proof")
 
     def admit_every_workload(self):
-        return self.propose(lambda _, policy: policy.write_text(re.sub(r"web-1|\"pay-\*\"", '"*"', policy.read_text())))
+        def edit(file, policy):
+            policy.write_text(re.sub(r"web-1|\"pay-\*\"", '"*"', policy.read_text()))
+            for row in file["workloads"]:
+                row.pop("for", None)  # it would contradict the policy
+        return self.propose(edit)
 
     def inventory_without_the_workload(self):
         return re.sub(rf"  - id: {self.workload}\n(    .*\n)*", "", (self.w.cache / "inventory.note").read_text())

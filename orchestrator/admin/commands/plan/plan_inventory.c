@@ -91,12 +91,13 @@ static int add_workload(struct building *b, const struct file_member *wanted, st
     struct planning *p = b->plan;
     struct device listed;
     const bool is_listed = devices_in_index(b->current, &b->ids, wanted->name, &listed);
+    /* Like a halt, a revocation is somebody's act in an emergency, which must not stop the plans of others. */
     if (is_revoked(p, wanted->name)) {
-        plan_cannot_apply(p,
-                          "workload %s is revoked; remove it from %s. `enfilade plan --drop-revoked %s` frees its name "
-                          "and TPM. If the revocation was a mistake, `enfilade plan --lift-revocation workload/%s` "
-                          "lifts it",
-                          wanted->name, p->options->path, wanted->name, wanted->name);
+        plan_not_applied(p,
+                         "workload %s is revoked; remove it from %s. `enfilade plan --drop-revoked %s` frees its name "
+                         "and TPM. If the revocation was a mistake, `enfilade plan --lift-revocation workload/%s` "
+                         "lifts it",
+                         wanted->name, p->options->path, wanted->name, wanted->name);
         return 0;
     }
 
