@@ -150,11 +150,17 @@ class Values(unittest.TestCase):
 
     def test_put_refuses_the_dotenv_files_that_import_refuses(self):
         self.put("settings", b"A=right\n")
-        for text in (REFERENCE, "A=1\nB=$A", "A=pa#word\n", "A=1\nA=2\n", "A = #text\nB=1\n", "A=one\\ntwo\n", f'A="encrypted:{BASE64}"\n'):
+        for text in (REFERENCE, "A=1\nB=$A", "A=pa#word\n", "A=1\nA=2\n", "A = #text\nB=1\n", "A=one\\ntwo\n", f'A="encrypted:{BASE64}"\n',
+                     'A="never closed\nB=1\n', "\ufeff# shop\r\n\r\nexport A=1\r\nB: 2\r\n"):
             with self.subTest(text):
                 refused = self.put("settings", text.encode(), code=None)
                 self.assertEqual((self.get("settings#A"), refused.code), (b"right", 2))
                 self.assertIn(self.imported("refused", text, code=2).err.partition("stdin: ")[2].strip(), refused.err)
+
+    def test_put_does_not_take_other_texts_for_dotenv_files(self):
+        for text in (b"#!/bin/sh\nA=1\necho $A\n", b"[default]\nKEY=a$b\n", b"user=shop\n[client]\n", b"MZXW6===\nrecovery code\n"):
+            self.put("other", text)
+            self.assertEqual(self.get("other"), text)
 
     def test_from_stores_any_bytes(self):
         for value in (b"hunter2\n", REFERENCE.encode(), b"\n"):

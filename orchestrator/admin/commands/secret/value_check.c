@@ -3,6 +3,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/commands/secret/import/entries.h"
+#include "orchestrator/fields/scan.h"
+#include <ctype.h>
 #include <stdio.h>
 
 #define SHORT_MAX 4096u /* a longer file may have a byte order mark on purpose */
@@ -47,6 +49,28 @@ static bool is_only_padding(struct bytes raw)
     return raw.len == 0;
 }
 
+/* For a text that the reader refuses as a whole, as for a quote that is never closed. Only its first line that is no
+ * comment can show what it is meant to be. A script or a file with sections begins differently. */
+static bool begins_like_dotenv(struct bytes text)
+{
+    (void)bytes_take_prefix(&text, SCAN_BYTE_ORDER_MARK);
+    if (bytes_start_with(text, "#!"))
+        return false;
+
+    struct bytes line = BYTES_NONE;
+    for (struct cursor rest = {text}; cursor_line(&rest, &line) == 0;)
+        if (content_of(line) != CONTENT_BLANK && !bytes_start_with(line, "#"))
+            break;
+
+    (void)bytes_take_prefix(&line, "export ");
+    size_t len = 0;
+    while (len < line.len && (isupper(line.p[len]) || isdigit(line.p[len]) || line.p[len] == '_'))
+        len++;
+
+    const struct bytes after_key = BYTES(line.p + len, line.len - len);
+    return len > 0 && bytes_start_with(after_key, "=") && !is_only_padding(after_key);
+}
+
 static int check_dotenv(struct bytes text, struct err *err)
 {
     CLEANUP(entries_done) struct entries all = {};
@@ -64,12 +88,13 @@ static int check_text(struct bytes value, struct err *err)
     if (has_fields && all.kind != FIELD_DOTENV)
         return 0;
 
-    const bool is_dotenv = has_fields && fields_next(&all, &first), is_line = is_line_with_newline(value);
-    if (is_line && (!is_dotenv || is_only_padding(first.raw)))
+    const bool has_entry = has_fields && fields_next(&all, &first), is_line = is_line_with_newline(value);
+    if (is_line && (!has_entry || is_only_padding(first.raw)))
         return err_set(err, ERR_USAGE,
                        "the value is one line with a final newline, which programs would take for a part of it. Write "
                        "it with `printf %%s`, or pipe it through `tr -d '\\r\\n'`");
 
+    const bool is_dotenv = has_entry || (content_of(value) == CONTENT_TEXT && begins_like_dotenv(value));
     const int rc = is_dotenv ? check_dotenv(value, err) : 0;
     if (rc == 0 || rc == ERR_NOMEM)
         return rc;
@@ -105,7 +130,7 @@ void value_check_warn_of_file(struct bytes value)
 
 void value_check_warn_of_byte_order_mark(struct bytes value)
 {
-    if (value.len <= SHORT_MAX && bytes_start_with(value, "\xef\xbb\xbf") && content_of(value) == CONTENT_TEXT)
+    if (value.len <= SHORT_MAX && bytes_start_with(value, SCAN_BYTE_ORDER_MARK) && content_of(value) == CONTENT_TEXT)
         (void)fputs("enfilade: warning: the value begins with a byte order mark, and was stored that way. If that is "
                     "not intended, save it as UTF-8 without one, and put it again\n",
                     stderr);
