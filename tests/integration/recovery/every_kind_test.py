@@ -128,7 +128,7 @@ class Everything(unittest.TestCase):
             refused = w.on(owner, "secret", "list", prefix, "--export", "--leave", "older", code=2)
             self.assertEqual(refused.out, "")
             left_out.update(re.findall(r"\((?:keys|large|closed)\): version 1 of (\S+)", refused.err))
-            with_rules.update(re.findall(r"\(rules\): these rules of (\S+):", refused.err))
+            with_rules.update(re.findall(r"\(rules\): (\S+) would lose", refused.err))
         self.assertEqual((left_out, with_rules), (LEFT_OUT, WITH_RULES))
 
         for prefix in ("shop/", "pay/"):

@@ -126,7 +126,7 @@ static void note_lost_rules(const struct listing *l, const struct row *row, stru
     if (lost.text[0] == '\0')
         return;
     o->is_found[KIND_RULES] = true;
-    (void)fprintf(stderr, "enfilade: not exported (rules): these rules of %s: %s\n", row->name, lost.text);
+    (void)fprintf(stderr, "enfilade: not exported (rules): %s would lose %s\n", row->name, lost.text);
 }
 
 /* ---- versions */
