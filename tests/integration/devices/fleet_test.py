@@ -322,7 +322,7 @@ class Fitted(Case):
                                  ("--fleet fleet-2.pem --networks everywhere", "nothing was written")):
             self.assertIn(words, write(arguments, 2))
         self.fleet.run("alice", r"printf '# The image\n\nevidence:\n\tformat: tpm2\n' >tab.yaml")
-        for arguments in ("--fleet fleet-2.pem", "--defaults --workloads '*'"):
+        for arguments in ("--fleet fleet-2.pem", "--defaults --name tab --workloads '*'"):
             self.assertRegex(write(f"{arguments} --evidence tab.yaml", 2), r"tab\.yaml: line 4\b.*tab")
         self.assertIn("as web/", self.fleet.run("alice", "enfilade policy new --owners web --fleet none", code=2).err)
 
