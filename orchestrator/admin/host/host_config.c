@@ -62,10 +62,11 @@ int host_config_check_here(const struct host *h, struct err *err)
 {
     if (!host_has(h, HOST_MOVED))
         return 0;
-    return err_set(
-        err, ERR_USAGE,
-        "the node of %s has moved away, and must not run here again. To reuse this host, run `enfilade node reset`",
-        h->etc.text);
+    return err_set(err, ERR_USAGE,
+                   "a move has disabled the node of %s, so it must not run here again. If `enfilade node move` failed "
+                   "or its result is lost, repeat it. Once the node serves on its new host, `enfilade node reset` "
+                   "deletes its keys here",
+                   h->etc.text);
 }
 
 int host_config_identify(struct host *h, const char *path, struct err *err)

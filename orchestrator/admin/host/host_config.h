@@ -14,7 +14,7 @@ struct host_token { /* of tokend.yaml; "": absent */
     char tag_profile[24], log_token[512];
 };
 
-/* ERR_USAGE when the node has moved away from this host. */
+/* ERR_USAGE when a move has disabled the node on this host. That move may have failed afterwards. */
 MUST_CHECK int host_config_check_here(const struct host *h, struct err *err);
 /* Reads the name, role and root hash from any node.yaml. */
 MUST_CHECK int host_config_identify(struct host *h, const char *path, struct err *err);

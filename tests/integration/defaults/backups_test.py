@@ -96,7 +96,8 @@ class Backups(unittest.TestCase):
         self.assertFalse(self.counts_keys("n1"))
 
         host.run(f"{SAVE.format('-')} >output.age; {CHECK}output.age; ln -s ~/keys.age /tmp/link.age; {CHECK}/tmp/link.age", seconds=90)
-        host.run(f"enfilade node backup --plaintext directory; {CHECK}directory", seconds=90)
+        host.run("enfilade node backup --plaintext directory; enfilade node backup --check directory", seconds=90)
+        host.run(f"{CHECK}directory", code=2)
         self.assertFalse(self.counts_keys("n1"))
 
         with self.subTest("the store has a disk of its own, and the file is beside the token"):
@@ -137,8 +138,8 @@ class Backups(unittest.TestCase):
         data, keys = "enfilade node backup --data-only /root/copied", SAVE.format("copied/keys.age")
         host.run(f"mkdir copied copied-not; {data}", code=2, seconds=90)
 
-        host.run(r"printf '\n /root/copied/ \r\n/root/gone' >/etc/enfilade/copied-directories")
-        host.run(data + "-not", code=2, seconds=90)
+        host.run(r"printf '\357\273\277 /root/copied/ \r\n\n/root/gone\ncopied-not' >/etc/enfilade/copied-directories")
+        self.assertEqual(re.findall(r"line (\d) of", host.run(data + "-not", code=2, seconds=90).err), ["3", "4"])
         host.run(SAVE.format("copied-not/keys.age"), seconds=90)
         self.assertNotEqual(self.status()["last_backup_node"], "n3")
         self.assertFalse(self.counts_keys("n3"))
@@ -149,7 +150,7 @@ class Backups(unittest.TestCase):
 
     def test_no_key_is_written_without_encryption(self):
         host = self.host_without_backups("n4")
-        for command in ("backup keys", "move moved", "backup keys.age --plaintext", "backup - --plaintext",
+        for command in ("backup keys", "move moved", "backup keys.age --plaintext", "backup - --plaintext", "backup - --data-only",
                         "move moved.age --recipient age1mistyped"):
             with self.subTest(command):
                 self.assertNotEqual(host.run(f"enfilade node {command}", code=None, seconds=90).code, 0)
@@ -162,8 +163,11 @@ class Backups(unittest.TestCase):
         old.run(f"{SAVE.format('keys.age')}; cp keys.age kept.age; ! {move.format('keys.age')}; cmp keys.age kept.age", seconds=90)
         old.run(self.replace_program(old, "sha256sum", SEARCH) + move.format("moved.age"), seconds=90)
         self.assert_no_key_was_on_disk(old)
+
+        old.run(f"rm moved.age; ! {move.format('-')} >/dev/full", seconds=90)
+        for command in ("start", "reset"):  # a reset would now delete the only copy of the store
+            self.assertEqual(re.search("`enfilade node (\\w+)", old.run(f"enfilade node {command}", code=2).err)[1], "move")
         old.run(f"{move.format('-')} | cat >keys.age", seconds=90)
-        old.run("enfilade node start", code=2)
 
         host = net.add("n4-new", 24)
         host.run("apt-get install enfilade-node")

@@ -106,8 +106,8 @@ class Procedures(unittest.TestCase):
             file.write("limits:\n  denial_days: 7")
         before = salts("n1")
         self.assertEqual(self.result("n1", "move", "--plaintext", moved)["state"], "moved")
-        self.refuses("n1", ["start"], 2, "has moved away")
-        self.refuses("n1", self.join("n1", "n1"), 2, "has moved away")
+        self.refuses("n1", ["start"], 2, "a move has disabled")
+        self.refuses("n1", self.join("n1", "n1"), 2, "a move has disabled")
 
         restore = "restore", moved, w.invitation, "--address", w.address("n11")
         self.assertEqual(self.result("n1b", *restore, "--wait", 0)["state"], "pending")

@@ -275,8 +275,9 @@ static int backup_run(struct host *h, struct err *err)
 
     if (h->command->is_plaintext)
         return report_keys(h, t.keys, &missing,
-                           "the directory holds the node's secrets, so encrypt it and keep it off this host. Status "
-                           "counts it once `enfilade node backup --check` has passed here on a copy on other storage",
+                           "the directory holds the node's secrets, so move it to encrypted storage that outlives this "
+                           "host. Status counts it once `enfilade node backup --check` has passed on it there, with "
+                           "that storage mounted on this host",
                            err);
     if (goes_to_output(h->command))
         return write_to_output(h, &t, &missing, err);
@@ -343,6 +344,13 @@ static int backup_move(struct host *h, struct err *err)
 
 static int check(const struct node_command *o, const char *path, struct err *err)
 {
+    /* The result would be taken for that of the encrypted files in the directory. */
+    if (o->identity != NULL && path_is_directory(path))
+        return err_set(err, ERR_USAGE,
+                       "%s is a directory. Give --identity with the name of one encrypted file, or omit it to check "
+                       "the backups that are not encrypted",
+                       path);
+
     CLEANUP(backup_file_close) struct backup_file from = {.cleaner = 0};
     TRY(backup_file_open(&from, path, o->identity, err));
     return backup_drill(o, path, from.directory.text, err);
@@ -383,6 +391,9 @@ static int run_backup(void *arguments, struct operands operands, struct err *err
                        o->is_plaintext ? "--plaintext" : "--recipient");
     if (o->identity != NULL && !o->checks)
         return err_set(err, ERR_USAGE, "--identity needs --check. To save the keys, give --recipient");
+    if ((o->checks || o->is_data_only) && str_equal(operands.at[0], BACKUP_FILE_OUTPUT))
+        return err_set(err, ERR_USAGE, "%s cannot use a stream, so name %s", o->checks ? "--check" : "--data-only",
+                       o->checks ? "a file or a directory" : "a directory");
 
     if (o->checks)
         return check(o, operands.at[0], err);
@@ -441,7 +452,8 @@ const struct command command_node_backup = {
         "be a terminal, and the result goes to standard error.\n\n"
         "Status counts a backup only if it would outlive the host. One in memory, or on the file system of the "
         "store or of the saved keys, counts only if /etc/enfilade/" BACKUP_STORAGE_COPIED " lists its directory "
-        "or one above it. Write there, as absolute paths on separate lines, the directories that another tool "
+        "or one above it on the same file system. Write there, as absolute paths on separate lines, the directories "
+        "that another tool "
         "copies off the host. Standard output and a plaintext directory count only once --check has passed on "
         "them.\n\n"
         "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, settings "

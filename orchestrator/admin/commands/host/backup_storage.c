@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
+#include "orchestrator/fields/scan.h"
 #include <ctype.h>
 #include <libgen.h>
 #include <linux/magic.h>
@@ -24,16 +25,15 @@ static bool share_file_system(const char *a, const char *b)
     return stat(a, &first) == 0 && stat(b, &second) == 0 && first.st_dev == second.st_dev;
 }
 
-/* Tools such as `rsync -x` enter neither symbolic links nor other file systems. So `directory` is a real path. */
+/* Tools such as `rsync -x` enter neither symbolic links nor other file systems. So both are real paths. */
 static bool is_covered(const char *directory, const char *listed)
 {
-    struct path real;
-    if (listed[0] != '/' || realpath(listed, real.text) == NULL || !str_starts_with(directory, real.text))
+    if (!str_starts_with(directory, listed))
         return false;
 
-    const size_t len = strlen(real.text);
+    const size_t len = strlen(listed);
     const bool is_inside = len == 1 || directory[len] == '/' || directory[len] == '\0';
-    return is_inside && share_file_system(directory, real.text);
+    return is_inside && share_file_system(directory, listed);
 }
 
 static const char *trim(char *line)
@@ -47,15 +47,30 @@ static bool is_copied(const struct host *h, const char *directory)
 {
     CLEANUP(buf_done) struct buf list = {};
     struct err why = {};
-    if (file_read(path_in(h->etc.text, BACKUP_STORAGE_COPIED).text, COPIED_MAX, &list, &why) != 0) {
+    const struct path file = path_in(h->etc.text, BACKUP_STORAGE_COPIED);
+    if (file_read(file.text, COPIED_MAX, &list, &why) != 0) {
         if (why.code != ERR_NOT_FOUND)
             (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
         return false;
     }
 
-    for (char *rest = buf_cstr(&list); rest != NULL;)
-        if (is_covered(directory, trim(strsep(&rest, "\n"))))
+    char *rest = buf_cstr(&list);
+    if (rest != NULL && str_starts_with(rest, SCAN_BYTE_ORDER_MARK))
+        rest += strlen(SCAN_BYTE_ORDER_MARK);
+
+    for (unsigned number = 1; rest != NULL; number++) {
+        const char *line = trim(strsep(&rest, "\n"));
+        if (line[0] == '\0' || line[0] == '#')
+            continue;
+
+        struct path listed;
+        if (line[0] != '/' || realpath(line, listed.text) == NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: line %u of %s is not the absolute path of an existing directory\n",
+                          number, file.text);
+        else if (is_covered(directory, listed.text))
             return true;
+    }
     return false;
 }
 

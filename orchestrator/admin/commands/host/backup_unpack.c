@@ -109,6 +109,10 @@ int backup_unpack(const char *path, const char *identity, const char *keys, cons
         p->has_failed = subprocess_wait(&p->tar) != 0;
 
     if (subprocess_wait(&u.age) != 0)
-        return err_set(err, ERR_INTEGRITY, "%s cannot be decrypted, for the reason that age gives above", path);
+        return err_set(err, ERR_INTEGRITY,
+                       "%s cannot be decrypted, for the reason that age gives above. If the identity is the right one, "
+                       "the file is incomplete or has other text in it, such as a login's greeting. Use another "
+                       "backup, or make a new one",
+                       path);
     return explain(&u, path, err);
 }

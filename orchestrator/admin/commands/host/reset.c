@@ -141,6 +141,14 @@ static void describe_loss(const struct host *h, enum standing standing, struct b
         return;
     }
 
+    if (host_has(h, HOST_MOVED)) {
+        buf_printf(out,
+                   "A move has disabled node %s here. Unless it serves on its new host, this may be its only complete "
+                   "copy, so repeat `enfilade node move` instead",
+                   h->name);
+        return;
+    }
+
     if (standing == STANDING_LISTED)
         buf_printf(out, "The roster has node %s", h->name);
     else
