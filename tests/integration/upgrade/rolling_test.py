@@ -180,7 +180,9 @@ class Rolling:
         for programs in (self.old, NEW):
             self.net.run(programs, "dave", "audit", "verify")
 
-        changes = json.loads(self.net.run(NEW, "dave", "audit", "report", "--outcome", "changed", "--json").out)
+        report = self.net.run(NEW, "dave", "audit", "report", "--outcome", "changed", "--json", code=None)
+        changes = json.loads(report.out)
+        self.assertEqual(report.code, 4 if changes[0]["outcome"] == "missing" else 0, "Dave may have connected after the first roots")
         self.assertTrue([row for row in changes if row.get("type") == "policy" and row["version"] == 1 and row["signers"]], changes)
 
     def test_changes_between_the_steps(self):
