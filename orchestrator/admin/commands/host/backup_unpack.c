@@ -97,8 +97,10 @@ int backup_unpack(const char *path, const char *identity, const char *keys, cons
         return secret_fault(PIECE_LEN, err);
 
     CLEANUP(unpacking_done)
-    struct unpacking u = {.parts = {{keys, ONLY_KEYS, "free some space there"},
-                                    {large, ONLY_LARGE, "free some space there, or set TMPDIR to another directory"}}};
+    struct unpacking u = {.parts = {{.directory = keys, .selection = ONLY_KEYS, .remedy = "free some space there"},
+                                    {.directory = large,
+                                     .selection = ONLY_LARGE,
+                                     .remedy = "free some space there, or set TMPDIR to another directory"}}};
     const char *const age[] = {"age", "--decrypt", "--identity", identity, "--", path, NULL};
     TRY(start_tar(&u.parts[0], err));
     TRY(start_tar(&u.parts[1], err));
