@@ -100,7 +100,7 @@ class Everything(unittest.TestCase):
             w.kill(node)
             shutil.rmtree(w.etc(node))
         for node in HOSTS:
-            w.begin(node, "network", "restore", self.shared, "--keys", "keys.age", "--identity", identity)
+            w.begin(node, "network", "restore", self.shared, "--keys", backups.storage(w, "keys") / f"{node}.age", "--identity", identity)
         w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
         w.sign("alice", "bob", change=self.shared / "restore.change")
         for node in HOSTS:
