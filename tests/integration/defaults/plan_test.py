@@ -73,11 +73,14 @@ class Plan(unittest.TestCase):
         self.assert_proposed(path)
 
     def test_a_halt_stops_no_plan(self):
-        self.w.on("c1", "halt", "node/n4")
-        self.assert_proposed(self.export(retention_days=700))
+        for halt, days in (("node/n4", 700), ("policy/mail", 800)):
+            earlier = self.export(retention_days=days)
+            self.w.on("c1", "halt", halt)
+            self.assert_proposed(earlier)
+            self.assert_proposed(self.export(retention_days=days + 1))
 
-        self.w.sign("alice", "bob", change=json.loads(self.w.on("alice", "plan", "--lift-halt", "node/n4", "--json").out)["id"])
-        self.w.settle()
+            self.w.sign("alice", "bob", change=json.loads(self.w.on("alice", "plan", "--lift-halt", halt, "--json").out)["id"])
+            self.w.settle()
 
 
 if __name__ == "__main__":

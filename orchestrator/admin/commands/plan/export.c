@@ -15,6 +15,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
+#include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/join/join_request.h"
 #include <ctype.h>
@@ -296,8 +297,12 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     if (e->root == NULL || e->status == NULL || roster == NULL || inventory == NULL)
         return err_set(err, ERR_DOCUMENTS, "an export needs the network's root, roster, inventory and status");
 
-    /* The body is written first, because that collects the holders, which precede it in the file. */
+    /* A plan refuses a `for` that contradicts the policies, so both must assign them to the same prefixes. */
     prefix_policies_open(&e->policies, e->shelf);
+    for (struct prefix_policy *p = e->policies.at; p != NULL && p < e->policies.at + e->policies.count; p++)
+        p->is_planned = plan_targets_awaits_owner(p->document, e->policies.root, roster);
+
+    /* The body is written first, because that collects the holders, which precede it in the file. */
     write_root(e);
     TRY(write_nodes(e, roster, err));
     TRY(write_workloads(e, inventory, err));

@@ -13,11 +13,9 @@
 #include "orchestrator/cli/shell_word.h"
 #include <string.h>
 
-/* The owner signs whatever the plan makes of such a policy. */
-static bool awaits_owner(const struct planning *p, const struct document *policy)
+bool plan_targets_awaits_owner(const struct document *policy, const struct root *root, const struct document *roster)
 {
-    return policy_first_awaits_owner(policy) &&
-           policy_first_is_empty(policy, &plan_final_root(p)->root, plan_current(p, DOCUMENT_ROSTER));
+    return policy_first_awaits_owner(policy) && policy_first_is_empty(policy, root, roster);
 }
 
 static void open_policies(const struct planning *p, bool has_halted, struct prefix_policies *ret)
@@ -42,7 +40,8 @@ static void open_policies(const struct planning *p, bool has_halted, struct pref
         if (plan_policy_differs(p, draft))
             prefix_policies_add(ret, draft->document, true);
         else
-            prefix_policies_add(ret, held, awaits_owner(p, held));
+            prefix_policies_add(ret, held,
+                                plan_targets_awaits_owner(held, ret->root, plan_current(p, DOCUMENT_ROSTER)));
     }
 }
 

@@ -7,6 +7,8 @@
 
 #define PLAN_BY_HAND "To edit the policies by hand, run `enfilade plan --export network.yaml`"
 
+/* The owner signs whatever a plan makes of such a policy, so it counts as planned. */
+bool plan_targets_awaits_owner(const struct document *policy, const struct root *root, const struct document *roster);
 /* Initialises the set with the final root, and the policies that are in force after the plan as it stands. It is
  * invalid once a draft has been edited. */
 void plan_targets_open_policies(const struct planning *p, struct prefix_policies *ret);

@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
@@ -13,6 +14,7 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/base/printed.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
@@ -74,8 +76,9 @@ static struct description place_of(const struct owned *o)
 struct checking { /* one prefix */
     struct planning *plan;
     const struct file_owner *owner;
-    const char *holder;  /* how messages call the prefix */
-    bool has_own_policy; /* it is the first of `policies` */
+    const char *holder;      /* how messages call the prefix */
+    bool has_own_policy;     /* it is the first of `policies` */
+    bool has_stopped_policy; /* it is halted or has expired, and is not among `policies` */
     struct owned policies[SHELF_POLICIES_MAX];
     size_t count;
 };
@@ -131,7 +134,12 @@ static void check_admitted(const struct checking *c, const struct file_member *w
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "
                         "software, add its measurements too. `%s` does both",
                         place_of(&c->policies[0]).text, command.text);
-    report(c, w, &text);
+
+    /* The file may be right once that policy works again, and a plan may be what makes it work. */
+    if (c->has_stopped_policy && w->owners_count > 0)
+        plan_not_applied(c->plan, "%s", text.text);
+    else
+        report(c, w, &text);
 }
 
 static void check_refused(const struct checking *c, const struct file_member *w)
@@ -234,13 +242,27 @@ static bool is_for(const struct network_file *f, const struct file_member *w, co
     return true;
 }
 
-static void check_prefix(struct planning *p, const struct prefix_policies *s, const struct file_owner *owner,
-                         const struct root_owner *o)
+static bool has_stopped_policy(const struct planning *p, const struct prefix_policies *held, const struct root_owner *o)
+{
+    for (size_t i = 0; i < held->count; i++) {
+        const struct document *d = held->at[i].document;
+        if ((d->expires_ms <= p->now_ms || plan_is_halted(p, "policy", d->name)) &&
+            !revoked_is_removed_policy(p->status, bytes_str(d->name)) &&
+            prefix_policies_may_serve(held, &held->at[i], o))
+            return true;
+    }
+    return false;
+}
+
+/* `s` has the policies after the plan, and `held` all that the network has now. */
+static void check_prefix(struct planning *p, const struct prefix_policies *s, const struct prefix_policies *held,
+                         const struct file_owner *owner, const struct root_owner *o)
 {
     const struct network_file *f = p->file;
     struct checking c = {.plan = p, .owner = owner, .has_own_policy = prefix_policies_own(s, o) != NULL};
     const bool is_only_prefix = prefix_policies_count_prefixes(s, o->key.public) == 1;
     c.holder = is_only_prefix || o->prefix[0] == '\0' ? owner->members[0] : owner->parsed_prefix;
+    c.has_stopped_policy = has_stopped_policy(p, held, o);
     c.count = list_policies(p, s, o, c.policies);
 
     const bool is_shared = network_file_find_sharer(f, owner) != NULL && prefix_policies_is_oldest(s, o);
@@ -269,10 +291,14 @@ void plan_workload_owners(struct planning *p)
         return;
 
     CLEANUP(prefix_policies_done) struct prefix_policies s;
+    CLEANUP(prefix_policies_done) struct prefix_policies held;
     plan_targets_open_policies(p, &s);
+    prefix_policies_open_with_halted(&held, p->live->shelf);
+    held.root = s.root;
+
     for (size_t i = 0; i < p->file->owners_count; i++) {
         const struct root_owner *o = root_find_prefix(s.root, p->file->owners[i].parsed_prefix);
         if (o != NULL)
-            check_prefix(p, &s, &p->file->owners[i], o);
+            check_prefix(p, &s, &held, &p->file->owners[i], o);
     }
 }
