@@ -106,7 +106,7 @@ class CliTest(unittest.TestCase):
         lacking, allowing = self.w.tmp / "lacking.cnf", self.w.tmp / "allowing.cnf"
         lacking.write_text(f"{start}lacking = lacking\n[lacking]\nmodule = {world.SHIMS}/libno_ed25519.so\nactivate = 1\n")
         allowing.write_text(f"{start}default = usual\n[usual]\nactivate = 1\n")
-        for words in (("document", "key", "--name", "cli.example/new", self.w.tmp / "new.pem"),
+        for words in (("document", "key", "--name", "cli.example/new", self.w.tmp / "fips.pem"),
                       ("document", "status", "--network", self.copy("fips"))):
             refused, done = (world.execute([world.BIN / "enfilade", *words], self.w.env | {"OPENSSL_CONF": str(conf)}) for conf in (lacking, allowing))
             self.assertEqual((refused.code, done.code), (2, 0), refused.err + done.err)
