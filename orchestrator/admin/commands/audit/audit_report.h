@@ -59,7 +59,6 @@ struct report_gaps {
 };
 struct report_gaps report_list_gaps(const struct walk_history *c);
 bool report_next_gap(struct report_gaps *g, struct gap *ret); /* false when there are no more */
-bool report_lacks_entries(const struct walk_history *c);      /* Is a log missing, or a name that the filter needs? */
 bool report_begins_late(const struct walk_history *c); /* Has pruning or a restore taken the start of the period? */
 
 /* Returns "from ... to ...", without what pruning or a restore has taken. */
@@ -69,7 +68,8 @@ struct description report_period(const struct walk_history *c);
 struct description report_rules_extent(const struct walk_history *c);
 
 /* Warns on stderr if a filter has matched nothing. ERR_REFUSED if the secret is another owner's. Unless a log was
- * altered, which the exit code must say, it also has the errors of report_check_names. */
+ * altered, which the exit code must say, it also has the errors of report_check_names. Those are only
+ * warnings if the report lacks logs or names. */
 MUST_CHECK int report_explain_empty_list(const struct audit_given *g, struct walk_history *c, bool is_altered,
                                          struct err *err);
 
@@ -77,7 +77,7 @@ MUST_CHECK int report_explain_empty_list(const struct audit_given *g, struct wal
 /* ERR_USAGE if the filter's pattern matches no node that the network has had. */
 MUST_CHECK int report_check_node(const struct walk_history *c, struct err *err);
 /* For a report that is empty. ERR_USAGE if the filter has an exact name that no document and no log of any period
- * knows. It may read the logs again. If the report lacks logs or names, the unknown name is only a warning. */
+ * knows. It may read the logs again. */
 MUST_CHECK int report_check_names(struct walk_history *c, struct err *err);
 
 /* audit_report_text.c: prints the gaps, the period, the totals, the listed walks and the changes. */

@@ -12,7 +12,6 @@
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
 #include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/versions/versions_lists.h"
@@ -215,14 +214,7 @@ static int check_name(struct walk_history *c, const struct named_filter *n, stru
         return 0;
 
     const char *scope = node_access_owner() != NULL ? " in what this key may see" : "";
-    const struct description text =
-        printed_text("--%s: %s '%.200s'%s; %s", n->option, n->statement, n->name, scope, n->advice);
-    if (!report_lacks_entries(c))
-        return err_set(err, ERR_USAGE, "%s", text.text);
-
-    /* What is missing may have the name, and the report says so with its exit code. */
-    (void)fprintf(stderr, "enfilade: warning: %s\n", text.text);
-    return 0;
+    return err_set(err, ERR_USAGE, "--%s: %s '%.200s'%s; %s", n->option, n->statement, n->name, scope, n->advice);
 }
 
 int report_check_names(struct walk_history *c, struct err *err)

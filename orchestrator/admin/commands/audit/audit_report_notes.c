@@ -57,7 +57,8 @@ static bool lacks_log(const struct walk_history *c)
     return false;
 }
 
-bool report_lacks_entries(const struct walk_history *c)
+/* Is a log missing, or a name that the filter needs? */
+static bool lacks_entries(const struct walk_history *c)
 {
     const bool lacks_callers = c->stats.unknown_caller_count > 0 && node_access_owner() == NULL;
     return lacks_log(c) || lacks_callers || c->stats.unknown_secret_count > 0 || c->history.newer_inventory.code != 0;
@@ -256,6 +257,17 @@ static void warn_of_filters(const struct audit_given *g)
         (void)fprintf(stderr, "\n");
 }
 
+static int check_names(struct walk_history *c, struct err *err)
+{
+    const int rc = report_check_names(c, err);
+    if (rc != ERR_USAGE || !lacks_entries(c))
+        return rc;
+
+    /* What is missing may have the name, and the report says so with its exit code. */
+    (void)fprintf(stderr, "enfilade: warning: %s\n", err->text);
+    return 0;
+}
+
 int report_explain_empty_list(const struct audit_given *g, struct walk_history *c, bool is_altered, struct err *err)
 {
     const struct walk_history_filter *f = &c->filter;
@@ -264,7 +276,7 @@ int report_explain_empty_list(const struct audit_given *g, struct walk_history *
     if (is_of_other_owner(c, g->secret))
         return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", g->secret);
     if (c->changes.count == 0 && !is_altered)
-        TRY(report_check_names(c, err));
+        TRY(check_names(c, err));
     if ((f->signer != NULL && c->changes.count + c->rules.listed_count > 0) ||
         (f->matches_input != NULL && f->secret != NULL))
         return 0;
