@@ -66,6 +66,8 @@ class Party:
         shutil.rmtree(directory, ignore_errors=True)
         shutil.copytree(self.w.exported, directory)
         file = yaml.safe_load((directory / "network.yaml").read_text())
+        for row in file["workloads"]:
+            row.pop("for", None)  # `plan` would refuse an edit that contradicts it before it asks for any role
         edit(file, directory / "policies" / f"{self.owner}.yaml")
         (directory / "network.yaml").write_text(yaml.safe_dump(file, sort_keys=False))
         done = self.run("plan", directory / "network.yaml", "--allow-outage", "--allow-removals", "--sign", "--key", self.key, "--yes", "--json",
@@ -107,11 +109,7 @@ class Party:
         return self.propose(lambda file, _: file["workloads"].append(self.w.new_rows["pay-9"]), "--skip-tpm-proof")
 
     def admit_every_workload(self):
-        def edit(file, policy):
-            policy.write_text(re.sub(r"web-1|\"pay-\*\"", '"*"', policy.read_text()))
-            for row in file["workloads"]:
-                row.pop("for", None)  # it would contradict the policy
-        return self.propose(edit)
+        return self.propose(lambda _, policy: policy.write_text(re.sub(r"web-1|\"pay-\*\"", '"*"', policy.read_text())))
 
     def inventory_without_the_workload(self):
         return re.sub(rf"  - id: {self.workload}\n(    .*\n)*", "", (self.w.cache / "inventory.note").read_text())
