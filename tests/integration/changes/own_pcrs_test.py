@@ -107,12 +107,14 @@ class OwnPcrs(Case):
         self.export()
         draft = self.w.home("c1") / "policies/frank.yaml"
         draft.write_text(draft.read_text().replace("web-6", "web-18"))
+        self.assertIn("it has not enrolled with the PCR values that policy frank requires", self.w.plan("c1", code=2).err)
+
+        del self.w.described["workloads"][-1]["for"]
         change = self.planned()
         shown = json.loads(self.w.on("bob", "change", "show", change["id"], "--json").out)
         for each in (change, shown):
             self.assertNotIn(wording.CAN_NOW_OPEN, str(each["access"]))
             self.says(each, "access", "web-18 will be refused")
-        self.says(change, "not_applied", "it has not enrolled with the PCR values that policy frank requires")
 
         self.planned("--out", "change")
         offline = json.loads(self.w.on("bob", "change", "show", self.w.home("c1") / "change", "--json").out)
