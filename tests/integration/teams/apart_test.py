@@ -159,17 +159,17 @@ class SharedKey(Case):
         w.enroll("lab-1", tpm=False)
         self.set_owners_of("web-1", "shop/")
         self.set_owners_of("lab-1", "lab/")
-        planned = w.plan("c1")
-        w.sign("alice", "bob")
-        w.settle()
-        self.assertIn("`enfilade add --team lab/=frank --workloads lab-1 --for lab/` writes one", planned.out + planned.err)
+        self.assertIn("`enfilade add --team lab/=frank --workloads lab-1 --for lab/` writes one", w.plan("c1", code=2).err)
+
+        del w.described["workloads"][-1]["for"]
+        w.change("alice", "bob")
 
     def test_3_check_finds_a_policy_that_admits_both_teams(self):
         draft = self.w.home("c1") / "policies/frank.yaml"
         before = draft.read_text()
         self.addCleanup(draft.write_text, before)
         draft.write_text(before.replace("[web-1]", "[web-1, lab-1]"))
-        done = self.trial(lambda described: None)
+        done = self.trial(lambda described: described["workloads"][-1].update({"for": ["lab/"]}))
         self.assertIn("lab-1 stays admitted to the secrets of shop/", done.out + done.err)
 
     def test_4_a_holder_who_has_left_is_needed_only_for_his_own_secrets(self):
