@@ -254,7 +254,8 @@ class Disasters(unittest.TestCase):
             case.follow(10)
 
             self.net.do("c1", f"secret list --all {AS_FEED}", seconds=90)
-            case.follow(11, options={START_FEED: f"enfilade audit report --outcome granted {AS_FEED}"})
+            # The new host lacks the first roots, so its list of changes is incomplete.
+            case.follow(11, options={START_FEED: f"(enfilade audit report {AS_FEED} || test $? = 4) | grep shop/db"})
             self.net.do("c1", f"secret list --all {AS_FEED}", code=3, seconds=90)
 
         with self.subTest("the status asks for a backup of the new status key"):
