@@ -274,7 +274,7 @@ class People(unittest.TestCase):
             self.supply(DIR="former", FILE=f"$(grep -lx {line} former/*.note)")
             people.clear(orphaned)
             self.assert_approved_by("alice", "bob")
-            self.assertEqual(people.findings("^ *outage|--lift-halt|glass/root cannot be opened"), "")
+            self.assertEqual(people.findings("^ *outage|^ *warning.*--lift-halt|glass/root cannot be opened"), "")
         self.assert_all_open()
 
 

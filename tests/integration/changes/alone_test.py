@@ -320,6 +320,8 @@ class Alone(unittest.TestCase):
     def step_7_control_with_thresholds_of_one_the_same_attempts_succeed(self):
         w = self.w
         w.described["roles"] = {role: {"threshold": 1, "holders": list(ADMINS)} for role in ("root", "roster", "inventory", "policy")}
+        for row in w.described["workloads"]:
+            row.pop("for", None)  # an earlier control has admitted every workload
         w.plan("bob")
         w.sign("alice", "bob")
         w.settle()
