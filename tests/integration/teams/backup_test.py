@@ -59,7 +59,7 @@ class Backup(unittest.TestCase):
             w.kill(node)
             shutil.rmtree(w.etc(node))
         for node in NODES:
-            w.begin(node, "network", "restore", shared, "--keys", "keys.age", "--identity", identity)
+            w.begin(node, "network", "restore", shared, "--keys", backups.storage(w, "keys") / f"{node}.age", "--identity", identity)
         with self.subTest("a host says why it waits, also with --json"):
             log = w.home("n1") / "waiting.log"
             until(lambda: re.search(r'"warnings":.*waiting for `enfilade plan --restore`', log.read_text()), 10, "n1 says so")
