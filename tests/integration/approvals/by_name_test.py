@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # by_name_test: `add --approvers` in the first change, with people whom it must refuse, and on policies that were written by hand.
 import json
+import re
 import unittest
 
 import yaml
@@ -70,7 +71,10 @@ class ByName(unittest.TestCase):
                           "stages": [stage("gate", {"all": [ENROLLED, approvals("one")]}), stage("vault", {"all": [ENROLLED, approvals("two")]})]},
                 "guests": {"stages": [stage("gate", {"network": {"cidrs": ["127.0.0.0/8"]}})]}}.items():
             (directory / f"policies/{name}.yaml").write_text(json.dumps(head | {"name": name} | rules))
-        w.sign("alice", "bob", "frank", change=json.loads(w.on("frank", "plan", directory / "network.yaml", "--json").out)["id"])
+        path = directory / "network.yaml"
+        prefix = re.search(r"add (\S+) to the `for`", w.on("frank", "plan", path, code=2).err)[1]
+        path.write_text(re.sub(f"for: \\[(?!{prefix})", f"for: [{prefix}, ", path.read_text()))
+        w.sign("alice", "bob", "frank", change=json.loads(w.on("frank", "plan", path, "--json").out)["id"])
         w.settle()
 
         self.assertIn("several sets", self.try_adding("policy/teams=carol", code=2).err)

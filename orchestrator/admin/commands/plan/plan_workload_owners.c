@@ -222,8 +222,9 @@ static void check_teams_apart(const struct checking *c, const struct file_owner 
     plan_cannot_apply(c->plan,
                       "policy %s admits workloads whose `for` names different teams, so each can open the other team's "
                       "secrets. `enfilade add --team PREFIX=OWNER --workloads NAME --for PREFIX` gives a team its own "
-                      "policy; see \"Separate two prefixes\" in the manual's reference/earlier-releases.md",
-                      policy->policy->name);
+                      "policy; see \"Separate two prefixes\" in the manual's reference/earlier-releases.md. If the "
+                      "teams are meant to share the policy, add %s to the `for` of each workload that it admits",
+                      policy->policy->name, c->holder);
 }
 
 /* The empty prefix can only be named by its holder, which then means none of that holder's other prefixes. */
