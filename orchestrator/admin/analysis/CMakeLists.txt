@@ -39,6 +39,7 @@ target_sources(enf_admin PRIVATE
   policy_first.c
   policy_fit.c
   policy_fleet.c
+  policy_label.c
   policy_layout.c
   policy_leaves.c
   policy_prefix.c

@@ -204,9 +204,13 @@ bool prefix_policies_is_old(const struct prefix_policies *s, const struct docume
 
 const struct root_owner *prefix_policies_prefix_of(const struct prefix_policies *s, const struct document *policy)
 {
+    const struct policy_prefix claim = policy_prefix_of(policy);
     for (size_t i = 0; i < s->root->owner_count; i++) {
         const struct root_owner *o = &s->root->owners[i];
-        if (policy_owners_find(policy, o->key.public) == NULL)
+        if (policy_owners_find(policy, o->key.public) == NULL ||
+            (claim.is_claimed && !str_equal(claim.text, o->prefix)))
+            continue;
+        if (!claim.is_claimed && !prefix_policies_is_oldest(s, o))
             continue;
         if (prefix_policies_own(s, o) == policy || prefix_policies_is_old(s, policy, o))
             return o;
