@@ -272,6 +272,7 @@ def reuse_name(people, dropped, target):
     disk = people.net.machines.pop(dropped).disk
     disk.rename(disk.with_name(f"former-{next(people.numbers)}"))
     people.record.dropped.remove(dropped)
+    people.record.reused.add(dropped)
     enroll(people, dropped)
 
     request = addition(people, dropped, 0, [target])

@@ -85,7 +85,10 @@ class Audit:
             assert signers and any(signers <= set(change.signed) for change in record.changes.values()), f"nobody has signed this in {source}: {row}"
 
         for workload, is_gain, policy in record.access_changes:
-            said = " ".join(line for row in rows if (row["type"], row.get("name")) == ("policy", policy) for line in row["changes"])
+            about = [row for row in rows if (row["type"], row.get("name")) == ("policy", policy)]
+            if is_gain and workload in record.reused:  # A policy that still lists the name does not change.
+                about += [row for row in rows if row["type"] == "inventory"]
+            said = " ".join(line for row in about for line in row["changes"])
             assert workload in words.names_in(said), f"{source} does not say that {workload} {'gains' if is_gain else 'loses'} {policy}: {said}"
 
     def check_rules(self):

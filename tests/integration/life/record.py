@@ -78,6 +78,7 @@ class Record:
         self.openings = collections.Counter()
         self.interrupted = set()  # each as a workload and a secret that has not opened because nodes were down
         self.documents = set()  # the type and version of each new root, roster and inventory
+        self.reused = set()  # the names that a new machine has taken
         self.access_changes = []  # each as a workload, whether it gains, and a policy
 
         # These must be of no use.
