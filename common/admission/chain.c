@@ -252,17 +252,9 @@ static int check_input(const struct judged *j)
     return 0;
 }
 
-/* A stage that could be passed without a measurement would give a pinned share to anybody. */
 static int check_pins(const struct judged *j)
 {
-    for (size_t s = 0; s < j->sharing->stage_count; s++) {
-        const struct envelope_stage *e = &j->sharing->stages[s];
-        if (e->pin.count > 0 && !measurement_pin_is_enforceable(&j->template->stages[s].factors))
-            return err_set(j->err, ERR_POLICY,
-                           "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
-                           j->policy->name);
-    }
-    return 0;
+    return measurement_pin_check_template(j->sharing, j->policy, j->template, j->err);
 }
 
 static int check_sealing(const struct judged *j)

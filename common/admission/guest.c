@@ -2,6 +2,7 @@
 #include "common/admission/guest.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 
 /* A factor that does not say what it needs may depend on the device, so it closes the policy to guests too. */
 static bool is_device_factor(const struct factor *leaf)
@@ -21,16 +22,11 @@ static bool names_device(const struct factor *f)
     return f->kind == FACTOR_LEAF && is_device_factor(f);
 }
 
-/* Every factor except evidence counts as met, because a guest may have the right address or come at the right time. */
+/* A guest may have the right address, come at the right time, and get approvals. */
 static bool can_meet(const struct factor *f, bool with_evidence)
 {
-    if (f->kind == FACTOR_LEAF)
-        return evidence_asked(f) == NULL || (with_evidence && evidence_allows_guests(f));
-
-    size_t met = 0;
-    for (size_t i = 0; i < f->child_count; i++)
-        met += can_meet(&f->children[i], with_evidence);
-    return met >= factors_need(f);
+    const struct requester_facts guest = {.who.has_any_evidence = with_evidence, .assumes_conditions = true};
+    return requester_meets(&f, 1, &guest) != ADMITTED_NO;
 }
 
 static const char *why_closed_to_guests(const struct factor *f, bool is_first)
@@ -52,21 +48,20 @@ static bool comes_first(const struct policy *p, const struct policy_stage *stage
     return stage == p->stages;
 }
 
-int guest_check_policy(const struct document *policy, struct err *err)
+int guest_check_policy(const struct policy *p, struct err *err)
 {
-    for (size_t i = 0; i < policy->policy.stage_count; i++) {
-        const struct policy_stage *stage = &policy->policy.stages[i];
-        const char *why = why_closed_to_guests(&stage->factors, comes_first(&policy->policy, stage));
+    for (const struct policy_stage *stage = p->stages; stage < p->stages + p->stage_count; stage++) {
+        const char *why = why_closed_to_guests(&stage->factors, comes_first(p, stage));
         if (why != NULL)
-            return err_set(err, ERR_DEVICE, "policy %s does not accept self-signed certificates: stage %s %s",
-                           policy->name, stage->name, why);
+            return err_set(err, ERR_DEVICE, "policy %s does not accept self-signed certificates: stage %s %s", p->name,
+                           stage->name, why);
     }
     return 0;
 }
 
 static bool admits(const struct document *policy)
 {
-    return policy != NULL && guest_check_policy(policy, NULL) == 0;
+    return policy != NULL && guest_check_policy(&policy->policy, NULL) == 0;
 }
 
 static bool current_version_admits(const struct shelf *s, const char *policy)

@@ -8,7 +8,7 @@
 /* A policy admits guests if no stage has a device factor, a guest can meet every stage, and the first stage cannot be
  * met without evidence. The policy is checked as a whole, because links bind a key and not a certificate. Otherwise a
  * device could drop its identity between two stages. Errors: ERR_DEVICE, with a message that names the stage. */
-MUST_CHECK int guest_check_policy(const struct document *policy, struct err *err);
+MUST_CHECK int guest_check_policy(const struct policy *p, struct err *err);
 
 /* Returns whether any current policy admits guests. */
 bool guest_is_expected(const struct shelf *s);

@@ -41,6 +41,20 @@ bool measurement_pin_is_enforceable(const struct factor *tree)
     return without < factors_need(tree);
 }
 
+/* A stage that could be passed without a measurement would give a pinned share to anybody. */
+int measurement_pin_check_template(const struct envelope_sharing *sharing, const struct policy *p,
+                                   const struct policy_template *t, struct err *err)
+{
+    for (size_t s = 0; s < sharing->stage_count && s < t->stage_count; s++) {
+        const struct envelope_stage *e = &sharing->stages[s];
+        if (e->pin.count > 0 && !measurement_pin_is_enforceable(&t->stages[s].factors))
+            return err_set(err, ERR_POLICY,
+                           "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
+                           p->name);
+    }
+    return 0;
+}
+
 /* Sets v->value to the claim's text, or to a hash if the claim is a list (such as firmware components). It is empty if
  * the claim is absent. */
 static void value_of(const struct claims *c, struct pin_value *v)

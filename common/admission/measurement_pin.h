@@ -7,12 +7,15 @@
 #ifndef ENFILADE_COMMON_ADMISSION_MEASUREMENT_PIN_H
 #define ENFILADE_COMMON_ADMISSION_MEASUREMENT_PIN_H
 
-#include "common/documents/stages.h"
+#include "common/documents/document.h"
 
 /* Returns whether evidence of this format measures the workload itself, so that it can be pinned. */
 bool measurement_pin_supports(const struct evidence_format *f);
 /* Returns whether the tree cannot be met without evidence of such a format. */
 bool measurement_pin_is_enforceable(const struct factor *tree);
+/* Checks that for each stage of the sharing that has a pin. Errors: ERR_POLICY. */
+MUST_CHECK int measurement_pin_check_template(const struct envelope_sharing *sharing, const struct policy *p,
+                                              const struct policy_template *t, struct err *err);
 
 /* Rejects each piece of evidence in such a format that has other values than the pin, or whose format the pin does not
  * cover. It does nothing if the pin is empty. */

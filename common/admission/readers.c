@@ -37,7 +37,8 @@ static int visit_workload(void *listing, const struct device *d)
 bool readers_each_workload(const struct admission_question *q, const struct document *inventory, readers_visit visit,
                            void *arg)
 {
-    return inventory != NULL && devices_each(inventory, visit_workload, &(struct listing){q, visit, arg, NULL}, NULL) == 0;
+    return inventory != NULL &&
+           devices_each(inventory, visit_workload, &(struct listing){q, visit, arg, NULL}, NULL) == 0;
 }
 
 /* ---- the others */
@@ -264,7 +265,8 @@ int readers_check(const struct admission_question *q, struct readers_search *s, 
         return err_set(err, ERR_NOT_FOUND,
                        "it admits no enrolled workload; run `enfilade add --workloads NAME --for PREFIX`");
     if (a.cause.code == ERR_REVOKED && !is_own)
-        return err_set(err, ERR_REVOKED, "every workload that it admits is revoked; add another one, or lift a revocation");
+        return err_set(err, ERR_REVOKED,
+                       "every workload that it admits is revoked; add another one, or lift a revocation");
     return err_set(err, a.cause.code, "%s", a.cause.text);
 }
 

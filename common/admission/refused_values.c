@@ -6,6 +6,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_builds.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <jansson.h>
 #include <string.h>
 
@@ -116,7 +117,7 @@ static uint64_t own_leaves(const struct factor *f, const char *id, size_t *next)
     uint64_t bits = f->kind == FACTOR_LEAF ? UINT64_C(1) << (*next)++ : 0;
     for (size_t i = 0; i < f->child_count; i++)
         bits |= own_leaves(&f->children[i], id, next);
-    return factors_may_hold(f, id) ? bits : 0;
+    return requester_may_meet(f, id) ? bits : 0;
 }
 
 /* Keeps the workload's first leaves, and the first one that has the verdict's code, which the log entry names. */

@@ -1,12 +1,12 @@
-/* tpm_policy: assumes that every factor is met unless it needs the TPM, or names other workloads. */
+/* tpm_policy: asks whether anybody can pass a stage without the factors that tokend checks. */
 #include "common/admission/tpm_policy.h"
+#include "common/admission/admission.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/factors/approvals.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
-#include "common/factors/leaves.h"
 
 static bool is_unusable(const char *name, const struct document *inventory, const struct document *status)
 {
@@ -28,28 +28,33 @@ static bool names_nobody(const struct factor *leaf, const struct document *inven
     return true;
 }
 
-static bool needs_enrolled_tpm(const struct factor *tree, const struct document *inventory,
-                               const struct document *status)
+struct documents {
+    const struct document *inventory, *status;
+};
+
+static bool needs_no_tpm(const struct factor *leaf, const void *)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    const size_t count = factors_leaves(tree, leaves);
-
-    uint64_t met_without = 0;
-    for (size_t i = 0; i < count; i++)
-        if (evidence_of(leaves[i]) == NULL || evidence_allows_guests(leaves[i]))
-            met_without |= UINT64_C(1) << i;
-
-    /* Each name is a search of the inventory, which most policies do not need. */
-    for (size_t i = 0; i < count && factors_hold(tree, met_without); i++)
-        if (names_nobody(leaves[i], inventory, status))
-            met_without &= ~(UINT64_C(1) << i);
-    return !factors_hold(tree, met_without);
+    return evidence_of(leaf) == NULL || evidence_allows_guests(leaf);
 }
 
+static bool is_usable_without_tpm(const struct factor *leaf, const void *documents)
+{
+    const struct documents *d = documents;
+    return needs_no_tpm(leaf, NULL) && !names_nobody(leaf, d->inventory, d->status);
+}
+
+static bool can_pass(const struct policy_stage *stage, requester_filter filter, const void *arg)
+{
+    const struct admission_question q = {.assumes_conditions = true, .filter = filter, .filter_arg = arg};
+    return admission_of_stage(&q, stage, REQUESTER_ANYBODY, NULL) != ADMITTED_NO;
+}
+
+/* Each name is a search of the inventory, which most policies do not need. */
 bool tpm_policy_is_checked(const struct policy *p, const struct document *inventory, const struct document *status)
 {
-    for (size_t i = 0; i < p->stage_count; i++)
-        if (!needs_enrolled_tpm(&p->stages[i].factors, inventory, status))
+    for (const struct policy_stage *stage = p->stages; stage < p->stages + p->stage_count; stage++)
+        if (can_pass(stage, needs_no_tpm, NULL) &&
+            can_pass(stage, is_usable_without_tpm, &(struct documents){inventory, status}))
             return false;
     return true;
 }
@@ -61,20 +66,14 @@ bool tpm_policy_lists_key(const struct device *d, const struct document *status)
     return !is_revoked && !bytes_is_zero(BYTES_OF(d->ak_hash));
 }
 
-static bool may_pass(const struct policy_template *t, const char *workload)
-{
-    for (size_t i = 0; i < t->stage_count; i++)
-        if (!factors_may_hold(&t->stages[i].factors, workload))
-            return false;
-    return true;
-}
-
+/* In doubt the list includes a workload, because the node still decides each request. */
 bool tpm_policy_may_admit(const struct policy *p, const char *workload)
 {
-    for (size_t i = 0; i < p->template_count; i++)
-        if (may_pass(&p->templates[i], workload))
-            return true;
-    return mutant("TPM_LIST_NAMES");
+    struct device d = {.ak_hash = {1}};
+    WORDS_COPY(d.id, workload);
+    const struct admission_question q = {.policy = p, .assumes_conditions = true};
+    const struct requester who = {REQUESTER_ENROLLED, &d, .has_any_evidence = true};
+    return admission_of(&q, &who, NULL) != ADMITTED_NO || mutant("TPM_LIST_NAMES");
 }
 
 const struct approvals_terms *tpm_policy_approvals(const struct policy_template *t)
@@ -82,24 +81,16 @@ const struct approvals_terms *tpm_policy_approvals(const struct policy_template 
     return approvals_in(&t->stages[t->stage_count - 1].factors);
 }
 
-static bool holds_without_approvals(const struct factor *tree)
+static bool is_no_approval(const struct factor *leaf, const void *)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    const size_t count = factors_leaves(tree, leaves);
-
-    uint64_t met = 0;
-    for (size_t i = 0; i < count; i++)
-        if (leaves[i]->type != &approvals_factor)
-            met |= UINT64_C(1) << i;
-    return factors_hold(tree, met);
+    return leaf->type != &approvals_factor;
 }
 
 bool tpm_policy_needs_approvals(const struct policy *p)
 {
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
         const struct approvals_terms *terms = tpm_policy_approvals(t);
-        if (terms == NULL || terms->standing_uses > 0 ||
-            holds_without_approvals(&t->stages[t->stage_count - 1].factors))
+        if (terms == NULL || terms->standing_uses > 0 || can_pass(&t->stages[t->stage_count - 1], is_no_approval, NULL))
             return false;
     }
     return true;

@@ -98,6 +98,14 @@ void reference_registers(const struct reference *want, struct registers *to)
     }
 }
 
+const struct value_list *reference_values(const struct reference *want, const char *key)
+{
+    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
+        if (want->terms[i].is_given && str_equal(want->known->rules[i].key, key))
+            return want->terms[i].lists;
+    return NULL;
+}
+
 bool reference_needs_enrolment(const struct reference *want)
 {
     return want->known == NULL || (want->known->is_enrolled && next_given(want, RULE_ROOTS, &(size_t){0}) == NULL);

@@ -28,6 +28,8 @@ MUST_CHECK int reference_read(struct reader *r, const struct raw_reference *raw,
 /* Adds the reference's keys and roots to `to`, without duplicates. Returns ERR_FULL. */
 MUST_CHECK int reference_anchors(const struct reference *want, struct anchors *to);
 void reference_registers(const struct reference *want, struct registers *to); /* adds the registers that it reads */
+/* Returns the values that the policy gives for a key with one list, such as `issuer`, or NULL. */
+const struct value_list *reference_values(const struct reference *want, const char *key);
 bool reference_needs_enrolment(const struct reference *want);
 bool reference_allows(const struct reference *want, const struct caveat *caveat);
 uint64_t reference_devices(const struct reference *want); /* how many devices must meet it */

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <string.h>
 
 struct raw_standing {
@@ -113,6 +114,35 @@ static struct factor_strength strength_of(const void *terms)
     return (struct factor_strength){NEEDS_SIGNATURE, .effort = 8 * t->count};
 }
 
+unsigned approvals_count_able(const struct approvals_terms *t, const struct requester_facts *facts)
+{
+    const struct requester *who = &facts->who;
+    const bool is_any_workload = who->kind == REQUESTER_ENROLLED && who->device == NULL;
+    const char *id = who->device != NULL ? who->device->id : "";
+
+    unsigned able = 0;
+    for (const struct approver *a = t->set->people; a < t->set->people + t->set->count; a++)
+        able += requester_count_unrevoked(facts, &a->key, 1) > 0 &&
+                (is_any_workload || !approver_is_requester(t->set, a, id));
+    return able;
+}
+
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct approvals_terms *t = terms;
+    if (facts->assumes_conditions || approvals_count_able(t, facts) >= t->count)
+        return ADMITTED_YES;
+
+    struct requester_facts of_anybody = *facts;
+    of_anybody.who = *REQUESTER_ANYBODY;
+    if (approvals_count_able(t, &of_anybody) < t->count)
+        return requester_refuse(facts, ERR_APPROVALS,
+                                "too many approvers of the set %s are revoked; name others in the policy", t->of);
+    return requester_refuse(facts, ERR_APPROVALS,
+                            "it has too few approvers left for any of its workloads, because nobody approves their own "
+                            "request; add one with `enfilade add --approvers`");
+}
+
 const struct factor_type approvals_factor = {
     .name = "approvals",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approvals, approvals_fields)},
@@ -120,6 +150,7 @@ const struct factor_type approvals_factor = {
     .terms_len = sizeof(struct approvals_terms),
     .evaluate = evaluate_approvals,
     .strength = strength_of,
+    .admits = admits,
     .is_checked_in_dry_run = true,
     .lead_in = "approval by ",
 };

@@ -44,6 +44,8 @@ const struct approver *approver_by_key(const struct approver_set *set, const uin
  * requester's id in the inventory, or "" if it has none. If the set lists any devices, a requester without an id could
  * be any of its people, so all of them count as the requester. */
 bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device);
+/* Counts the people whose key is not revoked, and who are not the requester. */
+unsigned approvals_count_able(const struct approvals_terms *t, const struct requester_facts *facts);
 /* Returns whether the text is printable ASCII of at most APPROVALS_TEXT_MAX characters. */
 bool approvals_text_ok(struct bytes text);
 

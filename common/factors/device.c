@@ -2,6 +2,7 @@
 #include "common/factors/device.h"
 #include "common/base/value_text.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <string.h>
 
 static int read_device(struct reader *r, const void *raw, void *)
@@ -27,11 +28,17 @@ static struct factor_strength strength_of(const void *)
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 4};
 }
 
+static enum admitted admits(const void *, const struct requester_facts *)
+{
+    return ADMITTED_YES;
+}
+
 const struct factor_type device_factor = {
     .name = "device",
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
     .evaluate = evaluate_device,
     .strength = strength_of,
+    .admits = admits,
     .is_checked_in_dry_run = true,
 };

@@ -2,6 +2,7 @@
 #include "common/base/value_text.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -59,6 +60,15 @@ static struct factor_strength strength_of(const void *)
     return (struct factor_strength){NEEDS_CERTIFICATE, .effort = 3};
 }
 
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct device_ca_terms *f = terms;
+    for (size_t i = 0; i < f->count; i++)
+        if (facts->has_device_ca == NULL || facts->has_device_ca(facts->documents, f->hashes[i]))
+            return requester_if_conditions_hold(facts);
+    return requester_refuse(facts, ERR_DEVICE, "the root lists none of the CAs of its `device_ca`; change the policy");
+}
+
 const struct factor_type device_ca_factor = {
     .name = "device_ca",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_cas, cas_fields)},
@@ -66,5 +76,6 @@ const struct factor_type device_ca_factor = {
     .terms_len = sizeof(struct device_ca_terms),
     .evaluate = evaluate_ca,
     .strength = strength_of,
+    .admits = admits,
     .is_checked_in_dry_run = true,
 };

@@ -4,6 +4,7 @@
  * any name there. A SPIFFE id comes from the certificate, so it relies on the device CAs. A pattern has at most one
  * star, so that tools can compare two policies exactly. */
 #include "common/factors/device.h"
+#include "common/factors/requester.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -123,9 +124,21 @@ static struct factor_strength strength_of(const void *terms)
     return (struct factor_strength){f->spiffe_count > 0 ? NEEDS_CERTIFICATE : NEEDS_ENROLMENT, .effort = 5};
 }
 
-static bool admits_id(const void *terms, const char *id)
+/* The inventory lists no SPIFFE ids, so for an enrolled workload such a certificate is like further evidence. */
+static enum admitted admits_spiffe(const struct requester_facts *facts)
 {
-    return device_name_holds(terms, id);
+    if (facts->has_device_ca != NULL && !facts->has_device_ca(facts->documents, NULL))
+        return requester_refuse(facts, ERR_DEVICE, "it asks for a SPIFFE id, and the root lists no device CA; add one");
+    return facts->who.device == NULL || facts->who.has_any_evidence ? ADMITTED_PERHAPS : ADMITTED_NO;
+}
+
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct device_name_terms *f = terms;
+    const struct device *d = facts->who.device;
+    if (f->spiffe_count > 0)
+        return admits_spiffe(facts);
+    return d == NULL || device_name_holds(f, d->id) ? ADMITTED_YES : ADMITTED_NO;
 }
 
 const struct factor_type device_name_factor = {
@@ -135,7 +148,7 @@ const struct factor_type device_name_factor = {
     .terms_len = sizeof(struct device_name_terms),
     .evaluate = evaluate_name,
     .strength = strength_of,
-    .admits_id = admits_id,
+    .admits = admits,
     .is_checked_in_dry_run = true,
 };
 

@@ -6,6 +6,7 @@
 #include "common/evidence/chip.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/match.h"
+#include "common/factors/evidence_admits.h"
 #include "common/factors/evidence_builds.h"
 #include "common/factors/leaves.h"
 #include <inttypes.h>
@@ -211,6 +212,7 @@ const struct factor_type evidence_factor = {
     .terms_len = sizeof(struct reference),
     .evaluate = evaluate_evidence,
     .strength = strength_of,
+    .admits = evidence_admits,
     .is_checked_in_dry_run = true,
 };
 

@@ -20,14 +20,16 @@ static enum admitted least(enum admitted a, enum admitted b)
 static enum admitted check_signers(const struct reference *want, const struct requester_facts *facts)
 {
     const struct build_terms *b = want->builds;
-    if (b != NULL && b->signer_count > 0 && requester_count_unrevoked(facts, b->signers, b->signer_count) < b->threshold)
+    if (b != NULL && b->signer_count > 0 &&
+        requester_count_unrevoked(facts, b->signers, b->signer_count) < b->threshold)
         return requester_refuse(facts, ERR_EVIDENCE,
                                 "too many signers of the build %s are revoked; name others in the policy", b->name);
 
     const struct issuer_signers *s = want->issuer;
     if (s != NULL && requester_count_unrevoked(facts, s->signers, s->count) < s->threshold)
         return requester_refuse(facts, ERR_EVIDENCE,
-                                "too many signers of the issuer keys %s are revoked; name others in the policy", s->name);
+                                "too many signers of the issuer keys %s are revoked; name others in the policy",
+                                s->name);
     return ADMITTED_YES;
 }
 

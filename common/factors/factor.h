@@ -65,6 +65,9 @@ struct factor_strength {
     unsigned effort;
 };
 
+enum admitted { ADMITTED_NO, ADMITTED_PERHAPS, ADMITTED_YES };
+struct requester_facts;
+
 struct factor_type {          /* defined as <name>_factor in <name>.c */
     const char *name;         /* its key in a policy and its name in a Challenge */
     cyaml_schema_value_t raw; /* the schema of the key's value; a pointer, not a list */
@@ -78,9 +81,9 @@ struct factor_type {          /* defined as <name>_factor in <name>.c */
     /* The remaining members describe the factor to code that reasons about a policy without a request. Each may be left
      * zero, which gives the cautious answer. */
     struct factor_strength (*strength)(const void *terms); /* NULL means NEEDS_UNKNOWN and no effort */
-    /* Returns false if the device with this id can never meet the factor. It is called only for NEEDS_ENROLMENT. NULL
-     * means that any id may meet it. */
-    bool (*admits_id)(const void *terms, const char *id);
+    /* Says whether a requester can meet the factor (requester.h). It is called only for one that has the enrolment or
+     * the certificate which `strength` demands. NULL means "perhaps". */
+    enum admitted (*admits)(const void *terms, const struct requester_facts *facts);
     bool is_checked_in_dry_run; /* if false, a dry run says that only the nodes can check it */
     const char *lead_in;        /* NULL, or words that turn the expected value into a phrase, like "an address in " */
 };

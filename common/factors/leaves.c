@@ -60,23 +60,3 @@ struct factor_strength factors_strength(const struct factor *leaf)
         return (struct factor_strength){NEEDS_UNKNOWN, .effort = 0};
     return leaf->type->strength(leaf->terms);
 }
-
-bool factors_may_admit(const struct factor *leaf, const char *id)
-{
-    if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
-        return true;
-    if (id == NULL)
-        return false;
-    return leaf->type->admits_id == NULL || leaf->type->admits_id(leaf->terms, id);
-}
-
-bool factors_may_hold(const struct factor *tree, const char *id)
-{
-    if (tree->kind == FACTOR_LEAF)
-        return factors_may_admit(tree, id);
-
-    size_t met = 0;
-    for (size_t i = 0; i < tree->child_count; i++)
-        met += factors_may_hold(&tree->children[i], id);
-    return met >= factors_need(tree);
-}

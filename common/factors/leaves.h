@@ -12,8 +12,5 @@ bool factors_hold(const struct factor *tree, uint64_t met);
 bool factors_have_type(const struct factor *tree, const struct factor_type *type); /* in any leaf */
 
 struct factor_strength factors_strength(const struct factor *leaf);
-/* Returns false if the workload with this id can never meet the leaf. `id` is NULL for one that is not enrolled. */
-bool factors_may_admit(const struct factor *leaf, const char *id);
-bool factors_may_hold(const struct factor *tree, const char *id); /* the same for a whole tree */
 
 #endif

@@ -7,7 +7,9 @@
 #include "common/base/prefix.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
+#include "common/factors/evidence_admits.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <string.h>
 
 /* ---- reading */
@@ -172,6 +174,37 @@ static struct factor_strength strength_of(const void *terms)
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 5};
 }
 
+static enum admitted admits_subject(const struct own_secrets_terms *t, const char *only,
+                                    const struct requester_facts *facts)
+{
+    const struct requester *who = &facts->who;
+    if (!token_rule_accepts(t->token->token->at, only))
+        return requester_refuse(facts, ERR_NOT_FOUND, "its only caller, %s, is not among the subjects of the token",
+                                only);
+    if (evidence_admits_issuer(t->token, who))
+        return str_equal(who->subject, only) ? ADMITTED_YES : ADMITTED_NO;
+    return who->has_any_evidence ? ADMITTED_PERHAPS : ADMITTED_NO;
+}
+
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct own_secrets_terms *t = terms;
+    if (facts->secret_name == NULL)
+        return ADMITTED_YES;
+
+    const struct own_secrets_caller only = own_secrets_caller(t, facts->secret_name);
+    if (only.text[0] == '\0')
+        return requester_refuse(facts, ERR_POLICY,
+                                "it is below no caller's name, which `own_secrets` requires; put it under a name like "
+                                "%sCALLER/db",
+                                t->prefix);
+    if (t->token != NULL)
+        return admits_subject(t, only.text, facts);
+
+    const struct device *d = facts->who.device;
+    return d == NULL || str_equal(d->id, only.text) ? ADMITTED_YES : ADMITTED_NO;
+}
+
 const struct factor_type own_secrets_factor = {
     .name = "own_secrets",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_terms, terms_fields)},
@@ -179,6 +212,7 @@ const struct factor_type own_secrets_factor = {
     .terms_len = sizeof(struct own_secrets_terms),
     .evaluate = evaluate,
     .strength = strength_of,
+    .admits = admits,
 };
 
 const struct own_secrets_terms *own_secrets_of(const struct factor *f)

@@ -1,6 +1,7 @@
 /* quota: limits the number of grants in a time window. */
 #include "common/factors/quota.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <inttypes.h>
 
 struct raw_quota {
@@ -44,6 +45,12 @@ static struct factor_strength strength_of(const void *)
     return (struct factor_strength){NEEDS_NOTHING, .effort = 0};
 }
 
+/* A quota makes a reader wait, and never ends its access. */
+static enum admitted admits(const void *, const struct requester_facts *)
+{
+    return ADMITTED_YES;
+}
+
 const struct factor_type quota_factor = {
     .name = "quota",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_quota, quota_fields)},
@@ -51,6 +58,7 @@ const struct factor_type quota_factor = {
     .terms_len = sizeof(struct quota_terms),
     .evaluate = evaluate_quota,
     .strength = strength_of,
+    .admits = admits,
 };
 
 const struct quota_terms *quota_of(const struct factor *f)

@@ -2,6 +2,7 @@
 #include "common/factors/vouched.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include <string.h>
 
 struct raw_vouched {
@@ -78,6 +79,16 @@ static struct factor_strength strength_of(const void *)
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 7};
 }
 
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct vouched_terms *t = terms;
+    if (requester_count_unrevoked(facts, t->signers, t->signer_count) < t->count)
+        return requester_refuse(
+            facts, ERR_DEVICE,
+            "too many of the keys that must vouch for a workload are revoked; name others in the policy");
+    return requester_if_conditions_hold(facts);
+}
+
 const struct factor_type vouched_factor = {
     .name = "vouched",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_vouched, vouched_fields)},
@@ -85,6 +96,7 @@ const struct factor_type vouched_factor = {
     .terms_len = sizeof(struct vouched_terms),
     .evaluate = evaluate_vouched,
     .strength = strength_of,
+    .admits = admits,
     .is_checked_in_dry_run = true,
 };
 

@@ -1,12 +1,15 @@
 /* closed_secrets: checks each new envelope, and all of them again when other documents change and every ten minutes. */
 #include "node/documents/closed_secrets.h"
 #include "common/admission/impact.h"
+#include "common/admission/readers.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/shelf_revision.h"
 #include "common/documents/shelf_team.h"
+#include "common/factors/own_secrets.h"
 #include "node/documents/closures.h"
 #include <stdio.h>
 #include <string.h>
@@ -20,22 +23,36 @@ struct portion {
     const struct shelf *shelf;
     struct impact_state state;
     struct closure_list closures;
+    struct readers_search readers;
     uint64_t now_ms;
     size_t checked_count, closed_count;
     bool is_incomplete;
 };
 
-static int check_opens(const struct portion *p, const struct document *policy, const struct document *d,
-                       struct err *err)
+static bool has_own_secrets(const struct policy *p)
+{
+    for (size_t i = 0; i < p->stage_count; i++)
+        if (own_secrets_in(&p->stages[i].factors) != NULL)
+            return true;
+    return false;
+}
+
+/* A secret that awaits its first workload is no outage. */
+static int check_opens(struct portion *p, const struct document *policy, const struct document *d, struct err *err)
 {
     TRY(impact_opens(&p->state, policy, d, err));
     TRY(shelf_team_check_release(p->shelf, policy, d, err));
-    TRY(closure_check_caller(p->state.status, &policy->policy, &d->envelope, err));
 
     const struct msg_closure *c = closure_of_envelope(p->closures, &d->envelope);
-    if (c == NULL || c->awaits_enrolment != 0)
-        return 0;
-    return err_set(err, ERR_POLICY, "%.*s", PRINTF_BYTES(c->cause));
+    if (c != NULL && c->awaits_enrolment == 0)
+        return err_set(err, ERR_POLICY, "%.*s", PRINTF_BYTES(c->cause));
+
+    /* The closures have searched the inventory, and only `own_secrets` makes its readers depend on the secret. */
+    const struct admission_question q = {&policy->policy, &d->envelope, .root = shelf_root(p->shelf),
+                                         .status = p->state.status};
+    CLEANUP(readers_search_done) struct readers_search without_inventory = {};
+    const int rc = readers_check(&q, has_own_secrets(q.policy) ? &p->readers : &without_inventory, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* Returns true if the envelope is current, has not expired, and its policy is not halted. */
@@ -149,6 +166,7 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
                         .shelf = n->shelf,
                         .state = {.roster = shelf_roster(n->shelf), .status = shelf_status(n->shelf)},
                         .closures = closures_current(n),
+                        .readers.inventory = shelf_inventory(n->shelf),
                         .now_ms = clock_now_ms(&n->clock)};
     if (p.state.roster == NULL || p.state.status == NULL)
         return;
@@ -168,6 +186,7 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
     c->current = !c->current;
     memset(c->results[c->current], 0, sizeof(c->results[0]));
     shelf_each(n->shelf, count_envelope, &p);
+    readers_search_done(&p.readers);
 
     c->is_running = p.is_incomplete;
     if (c->is_running)

@@ -1,16 +1,13 @@
-/* closures: evaluates each stage's tree of factors, first for the best possible workload and then for the real ones. */
+/* closures: asks whether anybody can pass each stage with this node's collateral, and then looks for a real reader. */
 #include "node/documents/closures.h"
-#include "common/admission/enrolled_keys.h"
+#include "common/admission/readers.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
-#include "common/documents/devices.h"
 #include "common/documents/shelf_revision.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
-#include "common/factors/approvals.h"
-#include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "common/factors/vouched.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,12 +34,14 @@ struct evaluation {
     struct closures *result;
     const struct document *root, *status, *policy;
     const struct policy_template *template;
-    uint64_t possible[STAGE_MAX]; /* for each stage, a bit for each factor that some workload may meet */
-    uint8_t *admitted_key;        /* one of admitted_keys */
-    bool admits_revoked;
+    uint8_t *admitted_key; /* one of admitted_keys */
+
+    /* The template's factors for which this node lacks collateral. */
+    const struct factor *lacking[STAGE_MAX * FACTOR_LEAVES_MAX];
+    size_t lacking_count;
 };
 
-/* ---- factors that nobody can meet. Each check returns 0 or the cause. */
+/* ---- collateral, which only the node knows. Each check returns 0 or the cause. */
 
 /* Also lowers until_ms, so that the result is computed again when this item expires. */
 static bool use_if_valid(const struct evaluation *e, const struct collateral_item *item)
@@ -98,118 +97,22 @@ static int check_collateral(const struct evaluation *e, const struct factor *lea
                    evidence_asked(leaf));
 }
 
-static int check_build_signers(const struct evaluation *e, const struct build_terms *t, struct err *err)
-{
-    unsigned count = 0;
-    for (size_t i = 0; i < t->signer_count; i++)
-        count += !is_key_revoked(e, &t->signers[i]);
-
-    if (t->signer_count == 0 || count >= t->threshold)
-        return 0;
-    return err_set(err, ERR_REVOKED, "too many signers of the build %s are revoked; name others in the policy",
-                   t->name);
-}
-
-static int check_evidence(const struct evaluation *e, const struct factor *leaf, struct err *err)
-{
-    const struct reference *want = leaf->terms;
-    if (want->builds != NULL)
-        TRY(check_build_signers(e, want->builds, err));
-
-    if (!evidence_needs_collateral(leaf))
-        return 0;
-    if (want->issuer != NULL)
-        return check_issuer_keys(e, want->issuer, err);
-    return check_collateral(e, leaf, err);
-}
-
-static int check_device_cas(const struct evaluation *e, const struct device_ca_terms *t, struct err *err)
-{
-    const struct root *root = &e->root->root;
-    for (size_t i = 0; i < root->device_ca_count; i++) {
-        uint8_t hash[HASH_LEN];
-        sha256(BYTES(root->device_cas[i].der, root->device_cas[i].len), hash);
-        if (device_ca_holds(t, hash))
-            return 0;
-    }
-    return err_set(err, ERR_DEVICE, "the root lists none of the CAs of its `device_ca`; change the policy");
-}
-
-static int check_approvers(const struct evaluation *e, const struct approvals_terms *t, struct err *err)
-{
-    unsigned count = 0;
-    for (size_t i = 0; i < t->set->count; i++)
-        count += !is_key_revoked(e, &t->set->people[i].key);
-
-    if (count >= t->count)
-        return 0;
-    return err_set(err, ERR_REVOKED, "too many approvers of the set %s are revoked; name others in the policy", t->of);
-}
-
 static int check_factor(const struct evaluation *e, const struct factor *leaf, struct err *err)
 {
-    if (evidence_of(leaf) != NULL)
-        return check_evidence(e, leaf, err);
-    if (leaf->type == &device_ca_factor)
-        return check_device_cas(e, leaf->terms, err);
-    if (device_name_is_spiffe(leaf) && e->root->root.device_ca_count == 0)
-        return err_set(err, ERR_DEVICE, "it asks for a SPIFFE id, and the root lists no device CA; add one");
-    if (leaf->type == &approvals_factor)
-        return check_approvers(e, leaf->terms, err);
-    return 0;
+    if (!evidence_needs_collateral(leaf))
+        return 0;
+
+    const struct reference *want = leaf->terms;
+    return want->issuer != NULL ? check_issuer_keys(e, want->issuer, err) : check_collateral(e, leaf, err);
 }
 
-/* ---- workloads. A NULL device is a caller that is not enrolled. */
-
-static bool may_meet(const struct factor *leaf, const struct device *d)
+static bool has_collateral(const struct factor *leaf, const void *evaluation)
 {
-    /* Vouchers and evidence of an unknown format are not examined here, so they count as met. */
-    const bool has_unknown_format = evidence_asked(leaf) != NULL && evidence_of(leaf) == NULL;
-    if (leaf->type == &vouched_factor || has_unknown_format)
-        return true;
-
-    return factors_may_admit(leaf, d != NULL ? d->id : NULL);
-}
-
-static bool may_pass(const struct evaluation *e, const struct device *d)
-{
-    for (size_t stage = 0; stage < e->template->stage_count; stage++) {
-        const struct factor *tree = &e->template->stages[stage].factors, *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(tree, leaves);
-        uint64_t met = 0;
-        for (size_t i = 0; i < count; i++)
-            met |= (uint64_t)may_meet(leaves[i], d) << i;
-
-        if (!factors_hold(tree, met & e->possible[stage]))
+    const struct evaluation *e = evaluation;
+    for (size_t i = 0; i < e->lacking_count; i++)
+        if (e->lacking[i] == leaf)
             return false;
-    }
     return true;
-}
-
-/* Returns 1 for the first workload that may pass, which ends the search. */
-static int try_workload(void *arg, const struct device *d)
-{
-    struct evaluation *e = arg;
-    if (!may_pass(e, d))
-        return 0;
-
-    const bool is_revoked = status_revokes(e->status, REVOKED_DEVICE, bytes_str(d->id));
-    e->admits_revoked |= is_revoked;
-    if (is_revoked)
-        return 0;
-
-    memcpy(e->admitted_key, d->key_hash, HASH_LEN);
-    return 1;
-}
-
-static bool find_workload(struct evaluation *e, const struct document *inventory)
-{
-    struct device last;
-    if (devices_by_key(inventory, e->admitted_key, &last, NULL) == 0 && try_workload(e, &last) != 0)
-        return true;
-
-    e->admits_revoked = false;
-    return devices_each(inventory, try_workload, e, NULL) != 0;
 }
 
 /* ---- templates */
@@ -228,39 +131,42 @@ static void add_closure(const struct evaluation *e, uint64_t stage, const char *
                                              awaits_enrolment};
 }
 
-static bool evaluate_stage(struct evaluation *e, size_t stage)
+static bool evaluate_stage(struct evaluation *e, const struct admission_question *q, size_t index)
 {
-    const struct factor *tree = &e->template->stages[stage].factors, *leaves[FACTOR_LEAVES_MAX];
-    struct err why = {.code = 0};
-    e->possible[stage] = 0;
-    for (size_t i = factors_leaves(tree, leaves); i-- > 0;) /* backwards, so that the first cause remains */
-        if (check_factor(e, leaves[i], &why) == 0)
-            e->possible[stage] |= UINT64_C(1) << i;
+    const struct policy_stage *stage = &e->template->stages[index];
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    struct err lack = {}, why = {};
+    for (size_t i = factors_leaves(&stage->factors, leaves); i-- > 0;) /* backwards, so that the first cause remains */
+        if (check_factor(e, leaves[i], &lack) != 0)
+            e->lacking[e->lacking_count++] = leaves[i];
 
-    const bool is_open = factors_hold(tree, e->possible[stage]);
+    const bool is_open = admission_of_stage(q, stage, REQUESTER_ANYBODY, &why) != ADMITTED_NO;
     if (!is_open)
-        add_closure(e, stage + 1, why.text, false);
+        add_closure(e, index + 1, why.code != 0 ? why.text : lack.text, false);
     return is_open;
 }
 
 static void evaluate_template(struct evaluation *e, const struct document *inventory)
 {
+    const struct admission_question q = {.policy = &e->policy->policy,
+                                         .template = e->template,
+                                         .root = e->root,
+                                         .status = e->status,
+                                         .filter = has_collateral,
+                                         .filter_arg = e};
     bool is_open = true;
+    e->lacking_count = 0;
     for (size_t stage = 0; stage < e->template->stage_count; stage++)
-        is_open &= evaluate_stage(e, stage);
-    if (!is_open || may_pass(e, NULL))
+        is_open &= evaluate_stage(e, &q, stage);
+    if (!is_open)
         return;
 
-    const bool admits_workload = find_workload(e, inventory);
-    if (admits_workload && (e->root->root.device_ca_count > 0 || enrolled_keys_are_admitted(e->node->shelf)))
-        return;
-
-    if (admits_workload) /* but the handshake accepts no certificate */
-        add_closure(e, 0, "it admits only enrolled workloads, and the root lists no device CA; add one", false);
-    else if (e->admits_revoked)
-        add_closure(e, 0, "every workload that it admits is revoked; enrol another one, or lift a revocation", false);
-    else
-        add_closure(e, 0, "it admits no enrolled workload; run `enfilade add --workloads NAME --for PREFIX`", true);
+    CLEANUP(readers_search_done) struct readers_search search = {.inventory = inventory};
+    memcpy(search.last_key, e->admitted_key, HASH_LEN);
+    struct err why = {};
+    if (readers_check(&q, &search, &why) != 0)
+        add_closure(e, 0, why.text, why.code == ERR_NOT_FOUND);
+    memcpy(e->admitted_key, search.last_key, HASH_LEN);
 }
 
 /* ---- the cache */

@@ -1,7 +1,7 @@
-/* closures: finds the stages that no workload can pass at this node, whatever evidence it brings.
+/* closures: finds the stages and templates that no reader can pass at this node.
  *
- * It takes every factor as met unless the node's documents or collateral rule that out, so it never reports a stage
- * that somebody can pass. Halts and expired documents are not its subject. */
+ * The answers are those of common/admission/readers.h, together with the node's collateral. Halts and expired
+ * documents are not its subject. */
 #ifndef ENFILADE_NODE_DOCUMENTS_CLOSURES_H
 #define ENFILADE_NODE_DOCUMENTS_CLOSURES_H
 

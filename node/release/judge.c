@@ -171,7 +171,7 @@ static int check_guest(struct visit *v)
 {
     if (v->peer.needs_inventory)
         return err_set(&v->err, ERR_DEVICE, PEER_NOT_ENROLLED);
-    TRY(guest_check_policy(v->policy, &v->err));
+    TRY(guest_check_policy(&v->policy->policy, &v->err));
 
     struct device owner;
     int rc = devices_by_key(v->inventory, v->peer.key_hash, &owner, &v->err);

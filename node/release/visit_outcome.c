@@ -5,6 +5,7 @@
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include "node/base/refusals.h"
 #include "node/release/peer.h"
 #include "node/release/visit_inside.h"
@@ -142,8 +143,8 @@ static const char *failed_factor(const struct visit *v)
 /* No workload has an empty name, so only a stage that ignores names admits that. */
 static bool is_named(const struct visit *v)
 {
-    return v->stage != NULL && factors_may_hold(&v->stage->factors, v->device->id) &&
-           !factors_may_hold(&v->stage->factors, "");
+    return v->stage != NULL && requester_may_meet(&v->stage->factors, v->device->id) &&
+           !requester_may_meet(&v->stage->factors, "");
 }
 
 void visit_outcome_note_denial(const struct visit *v)

@@ -40,7 +40,7 @@ static enum dry_run_state check_secret(struct listing *l, const struct client_op
     struct err why = {.code = 0};
     (void)depot_need_inventory(l->e->depot); /* it says whether this device is enrolled */
     if (open_gather_documents(l->e, config_secret_name(op), NULL, p, &why) != 0 ||
-        (depot_is_guest(l->e->depot) && guest_check_policy(p->policy, &why) != 0)) {
+        (depot_is_guest(l->e->depot) && guest_check_policy(&p->policy->policy, &why) != 0)) {
         diagnostics_warn(r, TOPIC_DRY_RUN, err_name(why.code), "", "%s", why.text);
         return DRY_RUN_MISSING;
     }

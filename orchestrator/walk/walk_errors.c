@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
+#include "common/factors/requester.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <string.h>
@@ -64,7 +65,7 @@ void walk_errors_explain_device(const struct walk *w, struct err *why)
                       "refused: policy %s admits only enrolled workloads, and client.yaml names no device; run "
                       "`enfilade enroll`",
                       policy);
-    else if (device != NULL && device->name[0] != '\0' && !factors_may_hold(&rules_of(w)->factors, device->name))
+    else if (device != NULL && device->name[0] != '\0' && !requester_may_meet(&rules_of(w)->factors, device->name))
         (void)err_set(why, ERR_DEVICE,
                       "refused: policy %s does not name the workload %s; ask its owner to add it with `enfilade add "
                       "--workloads %s --for policy/%s`",

@@ -16,19 +16,14 @@
 
 #define HEX "0123456789abcdef"
 #define PCR(n) "{evidence: {format: tpm2, pcrs: [{index: " #n ", values: [" HEX HEX HEX HEX "]}]}}"
-#define VENDOR PCR(1) /* stands for evidence that needs no enrolment */
+#define VENDOR                                                                                                         \
+    "{evidence: {format: tpm2, ak_roots: [" HEX HEX HEX HEX "], pcrs: [{index: 1, values: [" HEX HEX HEX HEX "]}]}}"
 #define ENROLLED PCR(2)
 #define DEVICE "{device: enrolled}"
 #define PLACE "{network: {cidrs: [\"127.0.0.0/8\"]}}"
 
 static struct visit_world world;
 static uint8_t holder[HASH_LEN];
-
-bool __wrap_evidence_allows_guests(const struct factor *leaf);
-bool __wrap_evidence_allows_guests(const struct factor *leaf)
-{
-    return evidence_registers(leaf, "tpm2").bank[BANK_SHA256] == 1u << 1;
-}
 
 int __wrap_visit_evidence_verify(struct visit *v);
 int __wrap_visit_evidence_verify(struct visit *v)
@@ -57,7 +52,7 @@ static bool admits(const struct network *n, const char *first, const char *secon
     buf_printf(&b, stage, "vault", second);
     if (document_parse(buf_view(&b), "policy", &d, &err) != 0)
         fail_msg("%s", err.text);
-    int rc = guest_check_policy(d, &err);
+    int rc = guest_check_policy(&d->policy, &err);
     document_unref(d);
     buf_done(&b);
     return rc == 0;

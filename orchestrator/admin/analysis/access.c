@@ -1,5 +1,6 @@
 /* access: decides which factors somebody can meet with a machine of their own. */
 #include "orchestrator/admin/analysis/access.h"
+#include "common/admission/guest.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/revoked.h"
@@ -10,10 +11,10 @@
 #include "common/factors/approvals.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
+#include "common/factors/fleet.h"
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/analysis/members.h"
-#include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -122,6 +123,7 @@ static const struct document *choose_next_members(struct access *a, const struct
 int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
 {
     *ret = (struct access){.network = n, .policy = &policy->policy, .is_old = policy_prefix_of(policy).is_old};
+    ret->admits_guests = guest_check_policy(ret->policy, NULL) == 0;
     for (size_t i = 0; i < ret->policy->stage_count; i++) {
         find_usable_names(ret, i);
         ret->is_empty[i] = precheck_stage_is_empty(policy, &ret->policy->stages[i]);
@@ -250,8 +252,8 @@ static bool can_meet(const struct access *a, const struct access_powers *h, cons
                      bool has_enrolled_tpm)
 {
     /* These factors depend on particular keys. */
-    if (policy_fleet_is_factor(leaf))
-        return h->has_fleet_key && policy_fleet_each_key(leaf, NULL, NULL) > 0;
+    if (fleet_is_factor(leaf))
+        return h->has_fleet_key && fleet_key(leaf, 0) != NULL;
     if (leaf->type == &evidence_factor)
         return evidence_of(leaf) != NULL && can_show(a, h, leaf->terms, has_enrolled_tpm);
     if (leaf->type == &vouched_factor)
@@ -294,9 +296,11 @@ bool access_passes_stage(const struct access *a, const struct policy_stage *stag
     if (a->is_empty[index])
         return false;
 
+    const struct document *root = a->network->root;
+    powers.has_ca &= powers.has_root || root == NULL || root->root.device_ca_count > 0;
     powers.has_inventory |= powers.has_root;
     if (!powers.has_inventory)
-        return passes_as(a, stage, &powers, 0, false);
+        return (powers.has_ca || a->admits_guests) && passes_as(a, stage, &powers, 0, false);
     return passes_as(a, stage, &powers, a->names_for_tpm[index], true) ||
            passes_as(a, stage, &powers, a->names_for_key[index], false);
 }

@@ -1,53 +1,47 @@
-/* access_workloads: evaluates the factor trees with and without the workload's name. */
+/* access_workloads: puts each question to admission_of. */
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "common/base/prefix.h"
-#include "common/documents/devices.h"
-#include "common/documents/revoked.h"
-#include "common/factors/approvals.h"
+#include "common/factors/device.h"
 #include "common/factors/evidence.h"
-#include "common/factors/leaves.h"
-#include "common/factors/own_secrets.h"
-#include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
-#include <stdio.h>
-#include <strings.h>
 
-struct caller {
-    const struct device *device; /* or NULL */
-    bool uses_name;
-    const char *secret_name; /* NULL for any secret */
-    const json_t *pcrs;
-    bool needs_certainty;         /* evidence counts only if `pcrs` alone meets it */
-    const uint32_t *less_than;    /* unless NULL, evidence counts only if it lists a part of these PCRs */
-    access_workloads_lacks lacks; /* NULL: every approval is given */
-    void *arg;
-};
-
-static bool may_have_value(const struct caller *c, const char *bank, const struct value_list *wanted)
+struct admission_question access_workloads_question(const struct access_network *n, const struct policy *p,
+                                                    const struct envelope *envelope)
 {
-    name_text key;
-    (void)snprintf(key, sizeof(key), "%s.%u", bank, wanted->index);
-    const char *value = json_string_value(json_object_get(c->pcrs, key));
-    if (value == NULL)
-        return !c->needs_certainty;
-
-    for (size_t i = 0; i < wanted->count; i++)
-        if (strcasecmp(wanted->texts[i], value) == 0)
-            return true;
-    return false;
+    return (struct admission_question){p, envelope, .root = n->root, .status = n->status};
 }
 
-static bool may_have_evidence(const struct caller *c, const struct reference *want)
+enum admitted access_workloads_match(const struct policy *p, const struct device *d, const struct json_t *pcrs)
 {
-    if (want->known == NULL || !str_equal(want->format, "tpm2"))
-        return !c->needs_certainty;
+    const struct admission_question q = {p, .assumes_conditions = true};
+    return admission_of(&q, &(struct requester){REQUESTER_ENROLLED, d, .pcrs = pcrs}, NULL);
+}
 
-    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
-        for (size_t k = 0; k < want->terms[i].count; k++)
-            if (!may_have_value(c, want->known->rules[i].key, &want->terms[i].lists[k]))
+static bool is_no_name(const struct factor *leaf, const void *)
+{
+    return leaf->type != &device_name_factor || device_name_is_spiffe(leaf);
+}
+
+bool access_workloads_needs_name(const struct policy *p, const struct device *d)
+{
+    return access_workloads_match(p, d, NULL) != ADMITTED_NO &&
+           !admission_may_open(&(struct admission_question){p, .assumes_conditions = true, .filter = is_no_name}, d);
+}
+
+bool access_workloads_is_listed(const struct policy *p, const char *name)
+{
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    bool is_listed = false;
+    for (size_t i = policy_leaves(p, leaves); i-- > 0;) {
+        const struct device_name_terms *t = leaves[i]->type == &device_name_factor ? leaves[i]->terms : NULL;
+        for (size_t k = 0; t != NULL && k < t->count; k++) {
+            const bool matches = device_pattern_matches(&t->patterns[k], name);
+            if (matches && t->patterns[k].has_star)
                 return false;
-    return want->builds == NULL || !c->needs_certainty;
+            is_listed |= matches;
+        }
+    }
+    return is_listed;
 }
 
 static bool lists_part_of(const struct reference *want, uint32_t pcrs)
@@ -66,104 +60,33 @@ static bool lists_part_of(const struct reference *want, uint32_t pcrs)
     return listed != pcrs && (listed & ~pcrs) == 0;
 }
 
-static bool may_own(const struct own_secrets_terms *t, const struct caller *c)
+static bool asks_for_less(const struct factor *leaf, const void *pcrs)
 {
-    const struct own_secrets_caller only = own_secrets_caller(t, c->secret_name);
-    if (t->token != NULL)
-        return only.text[0] != '\0';
-    return c->device != NULL && c->uses_name && str_equal(only.text, c->device->id);
-}
-
-static bool may_meet(const struct factor *leaf, const void *arg)
-{
-    const struct caller *c = arg;
-    if (leaf->type == &approvals_factor && c->lacks != NULL && c->lacks(c->arg, leaf->terms))
-        return false;
-    if (own_secrets_of(leaf) != NULL && c->secret_name != NULL)
-        return may_own(leaf->terms, c);
-
-    if (policy_fleet_is_factor(leaf)) /* an enrolled workload's TPM has no such certificate */
-        return c->device == NULL && policy_fleet_each_key(leaf, NULL, NULL) > 0;
-
-    if (c->less_than != NULL && leaf->type == &evidence_factor && !lists_part_of(leaf->terms, *c->less_than))
-        return false;
-
-    const bool compares_evidence = c->pcrs != NULL || c->needs_certainty;
-    if (compares_evidence && leaf->type == &evidence_factor && !may_have_evidence(c, leaf->terms))
-        return false;
-    if (factors_strength(leaf).needs != NEEDS_ENROLMENT)
-        return true;
-    if (c->device == NULL)
-        return false;
-
-    if (leaf->type == &evidence_factor)
-        return evidence_of(leaf) != NULL && !bytes_is_zero(BYTES_OF(c->device->ak_hash));
-    if (leaf->type->admits_id != NULL)
-        return c->uses_name && leaf->type->admits_id(leaf->terms, c->device->id);
-    return true;
-}
-
-static bool admits(const struct policy *p, const struct envelope *envelope, struct caller caller)
-{
-    caller.secret_name = envelope != NULL ? envelope->secret_name : NULL;
-    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++)
-        if ((envelope == NULL || envelope_sharing(envelope, t->name) != NULL) &&
-            policy_leaves_pass_template(t, may_meet, &caller))
-            return true;
-    return false;
-}
-
-enum access_admission access_workloads_admission(const struct policy *p, const struct envelope *envelope,
-                                                 const struct device *d)
-{
-    if (!admits(p, envelope, (struct caller){.device = d, .uses_name = true}))
-        return ACCESS_REFUSED;
-    return admits(p, envelope, (struct caller){.device = d, .uses_name = false}) ? ACCESS_BY_FACTORS : ACCESS_BY_NAME;
-}
-
-bool access_workloads_can_be_approved(const struct policy *p, const struct envelope *envelope, const struct device *d,
-                                      access_workloads_lacks lacks, void *arg)
-{
-    return admits(p, envelope, (struct caller){.device = d, .uses_name = true, .lacks = lacks, .arg = arg});
-}
-
-enum access_match access_workloads_match(const struct policy *p, const struct device *d, const json_t *pcrs)
-{
-    struct caller caller = {.device = d, .uses_name = true, .pcrs = pcrs};
-    if (!admits(p, NULL, caller))
-        return MATCH_REFUSED;
-
-    caller.needs_certainty = true;
-    return admits(p, NULL, caller) ? MATCH_ADMITTED : MATCH_UNKNOWN;
+    return leaf->type != &evidence_factor || lists_part_of(leaf->terms, *(const uint32_t *)pcrs);
 }
 
 bool access_workloads_passes_with_less(const struct policy *p, const struct device *d, uint32_t pcrs)
 {
-    return admits(p, NULL, (struct caller){.device = d, .uses_name = true, .less_than = &pcrs});
+    const struct admission_question q = {p, .assumes_conditions = true, .filter = asks_for_less, .filter_arg = &pcrs};
+    return admission_may_open(&q, d);
 }
 
 struct listing {
-    const struct document *status;
-    const struct policy *policy;
-    const struct envelope *envelope;
     access_workloads_visit visit;
     void *arg;
 };
 
-static int visit_if_admitted(void *arg, const struct device *d)
+static void visit_name(void *listing, const struct requester *who, enum admitted)
 {
-    const struct listing *l = arg;
-    if (admits(l->policy, l->envelope, (struct caller){.device = d, .uses_name = true}) &&
-        revoked_check_device(l->status, bytes_str(d->id), NULL) != ERR_REVOKED)
-        l->visit(l->arg, d->id);
-    return 0;
+    const struct listing *l = listing;
+    l->visit(l->arg, who->device->id);
 }
 
 bool access_workloads_each(const struct access_network *n, const struct policy *p, const struct envelope *envelope,
                            access_workloads_visit visit, void *arg)
 {
-    struct listing l = {n->status, p, envelope, visit, arg};
-    return n->inventory != NULL && devices_each(n->inventory, visit_if_admitted, &l, NULL) == 0;
+    const struct admission_question q = access_workloads_question(n, p, envelope);
+    return readers_each_workload(&q, n->inventory, visit_name, &(struct listing){visit, arg});
 }
 
 void access_names_add(void *names, const char *name)
@@ -172,6 +95,11 @@ void access_names_add(void *names, const char *name)
     if (list->count < ACCESS_NAMES_SHOWN)
         words_copy(list->at[list->count], sizeof(name_text), name);
     list->count++;
+}
+
+void access_names_add_reader(void *names, const struct requester *who, enum admitted)
+{
+    access_names_add(names, who->device->id);
 }
 
 struct description access_names_describe(const struct access_names *names)

@@ -1,92 +1,69 @@
-/* approver_shortage: evaluates the policy for each workload, once with its approvals and once as they can be had. */
+/* approver_shortage: asks for each reader twice, once with its approvals taken as given and once as they can be had. */
 #include "orchestrator/admin/analysis/approver_shortage.h"
-#include "common/crypto/note_keys.h"
-#include "common/documents/devices.h"
-#include "common/documents/revoked.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/printed.h"
 
 struct search {
-    const struct approver_question *question;
-    const char *requester; /* "" if it is not enrolled */
-    unsigned able, needed; /* of the last factor that had too few */
-    bool admits_somebody;
+    struct admission_question question;
+    bool admits_somebody, has_unenrolled;
     struct approver_shortage found;
 };
 
-static bool is_revoked(const struct approver_question *q, const struct note_key *key)
+/* Returns the last approvals of the policy for which the requester has too few people, or NULL. */
+static const struct approvals_terms *find_lack(const struct search *s, const struct requester *who, unsigned *ret_able)
 {
-    return status_revokes(q->status, REVOKED_APPROVER, BYTES_OF(key->public)) ||
-           note_keys_find(q->revoking, q->revoking_count, key->public) != NULL;
-}
-
-static bool lacks_approvers(void *search, const struct approvals_terms *t)
-{
-    struct search *s = search;
-    unsigned able = 0;
-    for (const struct approver *who = t->set->people; who < t->set->people + t->set->count; who++)
-        able += !is_revoked(s->question, &who->key) && !approver_is_requester(t->set, who, s->requester);
-    if (able >= t->count)
-        return false;
-
-    s->able = able;
-    s->needed = t->count;
-    return true;
-}
-
-/* `d` is NULL for the callers that are not enrolled. */
-static int check_requester(void *search, const struct device *d)
-{
-    struct search *s = search;
-    const struct approver_question *q = s->question;
-    if (access_workloads_admission(&q->policy->policy, q->envelope, d) == ACCESS_REFUSED ||
-        (d != NULL && revoked_check_device(q->status, bytes_str(d->id), NULL) == ERR_REVOKED))
-        return 0;
-
-    s->requester = d != NULL ? d->id : "";
-    if (access_workloads_can_be_approved(&q->policy->policy, q->envelope, d, lacks_approvers, s)) {
-        s->admits_somebody = true;
-        return 0;
-    }
-
-    access_names_add(&s->found.requesters, d != NULL ? d->id : "callers that are not enrolled");
-    if (s->able >= s->found.able) {
-        s->found.able = s->able;
-        s->found.needed = s->needed;
-    }
-    return 0;
-}
-
-/* Without a revocation, only a workload that is linked to somebody can have too few. This usually saves the search. */
-static bool may_lack_approvers(struct search *s, const struct approvals_terms *t)
-{
-    for (const struct approver *who = t->set->people; who < t->set->people + t->set->count; who++) {
-        if (is_revoked(s->question, &who->key))
-            return true;
-
-        for (size_t i = 0; i < who->device_count; i++) {
-            s->requester = who->devices[i];
-            if (lacks_approvers(s, t))
-                return true;
+    const struct policy *p = s->question.policy;
+    for (size_t i = p->stage_count; i-- > 0;) {
+        const struct approvals_terms *t = approvals_in(&p->stages[i].factors);
+        const unsigned able = t != NULL ? admission_count_approvers(&s->question, t, who) : 0;
+        if (t != NULL && able < t->count) {
+            *ret_able = able;
+            return t;
         }
     }
-    return false;
+    return NULL;
+}
+
+static void check_requester(void *search, const struct requester *who, enum admitted)
+{
+    struct search *s = search;
+    if (who->kind == REQUESTER_ENROLLED && who->device == NULL)
+        return;
+    if (admission_of(&s->question, who, NULL) != ADMITTED_NO) {
+        s->admits_somebody = true;
+        return;
+    }
+
+    if (who->device != NULL || !s->has_unenrolled)
+        access_names_add(&s->found.requesters, who->device != NULL ? who->device->id : "callers that are not enrolled");
+    s->has_unenrolled |= who->device == NULL;
+
+    unsigned able = 0;
+    const struct approvals_terms *t = find_lack(s, who, &able);
+    if (t != NULL && able >= s->found.able) {
+        s->found.able = able;
+        s->found.needed = t->count;
+    }
+}
+
+/* Nobody has fewer approvers than a stranger, so this usually saves the search. */
+static bool may_lack_approvers(const struct search *s)
+{
+    return find_lack(s, &(struct requester){}, &(unsigned){0}) != NULL;
 }
 
 struct approver_shortage approver_shortage_find(const struct approver_question *q)
 {
-    const struct policy *p = &q->policy->policy;
-    struct search s = {.question = q};
-    bool is_possible = false;
-    for (size_t i = 0; i < p->stage_count; i++)
-        if (approvals_in(&p->stages[i].factors) != NULL)
-            is_possible |= may_lack_approvers(&s, approvals_in(&p->stages[i].factors));
-    if (!is_possible || q->inventory == NULL)
+    struct search s = {.question = {&q->policy->policy, q->envelope, .status = q->status, .revoking = q->revoking,
+                                    .revoking_count = q->revoking_count}};
+    if (q->inventory == NULL || !may_lack_approvers(&s))
         return s.found;
 
-    const bool is_complete = devices_each(q->inventory, check_requester, &s, NULL) == 0;
-    (void)check_requester(&s, NULL);
+    struct admission_question approved = s.question;
+    approved.assumes_conditions = true;
+    const bool is_complete = readers_each_workload(&approved, q->inventory, check_requester, &s);
+    readers_each_other(&approved, check_requester, &s);
     s.found.is_total = is_complete && !s.admits_somebody && s.found.requesters.count > 0;
     return s.found;
 }

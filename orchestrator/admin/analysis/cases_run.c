@@ -40,7 +40,7 @@ static struct verdict evaluate_template(struct cases_run *run, const struct poli
 {
     struct verdict v = {.template = t};
     struct err why = {.code = 0};
-    if (!workload->has_ca && guest_check_policy(run->policy, &why) != 0) {
+    if (!workload->has_ca && guest_check_policy(&run->policy->policy, &why) != 0) {
         v.code = why.code;
         v.stage = t->stages;
         description_add(&v.why, "", "%s", why.text);

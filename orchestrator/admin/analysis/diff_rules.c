@@ -323,7 +323,7 @@ static void compare_policies(const struct pass *p, const struct document *from, 
         diagnostics_warn(p->r, TOPIC_WEAKER, "days-valid", "", "it no longer expires after %" PRIu64 " days",
                          days_of(from));
 
-    if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
+    if (guest_check_policy(&to->policy, NULL) == 0 && guest_check_policy(&from->policy, NULL) != 0)
         allows(p, "guests", "workloads without a device CA's certificate", "");
     if (b->quotes == QUOTES_PER_WALK && a->quotes != QUOTES_PER_WALK)
         allows(p, "quotes", "one quote for the whole walk, so that later stages accept a measurement from its start",

@@ -62,7 +62,8 @@ static bool is_met_by_other_software(const struct factor *leaf, const void *)
 
 void lint_guests(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
-    if (guest_check_policy(s->policy, NULL) != 0 || !policy_leaves_pass_template(t, is_met_by_other_software, NULL))
+    if (guest_check_policy(&s->policy->policy, NULL) != 0 ||
+        !policy_leaves_pass(&s->policy->policy, t, is_met_by_other_software, NULL))
         return;
 
     const struct factor *leaves[FACTOR_LEAVES_MAX];

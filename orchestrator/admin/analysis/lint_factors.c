@@ -95,7 +95,7 @@ static bool is_not_of(const struct factor *leaf, const void *type)
 
 bool lint_always_needs_approvals(const struct policy *p)
 {
-    return !policy_leaves_pass(p, is_not_of, &approvals_factor);
+    return !policy_leaves_pass(p, NULL, is_not_of, &approvals_factor);
 }
 
 static bool is_met_by_anyone(const struct factor *leaf, const void *)
@@ -104,12 +104,10 @@ static bool is_met_by_anyone(const struct factor *leaf, const void *)
     return needs == NEEDS_NOTHING || needs == NEEDS_UNKNOWN;
 }
 
-static bool is_met_by_unenrolled(const struct factor *leaf, const void *)
+static bool admits_certificates(const struct policy *p, const struct policy_template *t)
 {
-    const struct approvals_terms *t = approvals_in(leaf);
-    if (t != NULL)
-        return !approver_is_requester(t->set, t->set->people, "");
-    return factors_may_admit(leaf, NULL);
+    const struct requester holder = {REQUESTER_CERTIFIED, .has_any_evidence = true};
+    return admission_of(&(struct admission_question){p, .template = t}, &holder, NULL) != ADMITTED_NO;
 }
 
 static bool is_met_by_one_approver(const struct factor *leaf, const void *person)
@@ -138,7 +136,7 @@ static void report_approvers(const struct policy *p, const struct policy_templat
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
 
-    if (policy_leaves_pass_template(t, is_not_of, &approvals_factor)) {
+    if (policy_leaves_pass(p, t, is_not_of, &approvals_factor)) {
         if (asks)
             diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "a workload can pass without any approval");
         return;
@@ -149,12 +147,12 @@ static void report_approvers(const struct policy *p, const struct policy_templat
             const struct note_key *who = &p->approver_sets[set].people[i].key;
             if (is_in_earlier_set(p, set, who->public))
                 continue;
-            if (policy_leaves_pass_template(t, is_met_by_one_approver, who->public))
+            if (policy_leaves_pass(p, t, is_met_by_one_approver, who->public))
                 diagnostics_warn(r, TOPIC_ALONE, "approver", who->name,
                                  "approver %s alone can give all required approvals", who->name);
 
             r->cause = LINT_APPROVER;
-            if (!policy_leaves_pass_template(t, is_met_without_approver, who->public))
+            if (!policy_leaves_pass(p, t, is_met_without_approver, who->public))
                 diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name,
                                  "nothing opens while approver %s is unavailable", who->name);
             r->cause = LINT_OTHER;
@@ -165,14 +163,14 @@ static void report_approvers(const struct policy *p, const struct policy_templat
 static void report_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool is_confirmed = false;
-    if (!is_empty(s, t) && policy_leaves_pass_template(t, is_not_of, &evidence_factor))
+    if (!is_empty(s, t) && policy_leaves_pass(&s->policy->policy, t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
                          "a workload can pass without evidence: no stage checks which software uses its key");
 
-    if (guest_check_policy(s->policy, NULL) == 0)
+    if (guest_check_policy(&s->policy->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
                          "workloads that are not enrolled are admitted on their evidence alone");
-    else if (policy_leaves_pass_template(t, is_met_by_unenrolled, NULL))
+    else if (admits_certificates(&s->policy->policy, t))
         diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
             "a workload that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");

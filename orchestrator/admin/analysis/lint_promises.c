@@ -115,7 +115,7 @@ void lint_promises(const struct policy_context *s, struct diagnostics *r)
     const struct policy *p = &s->policy->policy;
     report_stages(p, r);
     report_removal(p, r);
-    if (guest_check_policy(s->policy, NULL) == 0)
+    if (guest_check_policy(&s->policy->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_PROMISES, "guest-limits", "",
                          "a revoked workload can return as a guest, and a guest without a state directory remembers "
                          "nothing newer than the root in its image");

@@ -88,7 +88,7 @@ static void report_template(const struct access *a, const struct policy_template
                              ? "the holder of a device CA's key, and anyone else who can connect to the nodes: no "
                                "stage requires anything that they cannot obtain themselves"
                              : "the holder of a device CA's key, or of any certificate that it issued");
-    else if (access_passes(a, t, (struct access_powers){.has_verifier = true}))
+    else if (access_passes(a, t, (struct access_powers){.has_ca = true, .has_verifier = true}))
         diagnostics_warn(r, TOPIC_ALONE, "role", "verifier",
                          "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
 

@@ -269,7 +269,7 @@ void lint_tokens(const struct policy_context *s, const struct policy_template *t
     }
 
     r->stage = NULL;
-    if (has_token && policy_leaves_pass_template(t, needs_no_hardware, NULL))
+    if (has_token && policy_leaves_pass(&s->policy->policy, t, needs_no_hardware, NULL))
         diagnostics_warn(r, TOPIC_WEAKEST, "token-only", "",
                          "a signed token proves no TEE: nodes rely on its issuer, and on everybody who can ask the "
                          "issuer for a token with that subject");

@@ -7,9 +7,9 @@ enum device_admission policy_devices_admission(const struct document *policy, co
 {
     struct device d = {.ak_hash = {1}};
     WORDS_COPY(d.id, name);
-    if (access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED)
+    if (readers_include_unenrolled(&(struct admission_question){&policy->policy, .assumes_conditions = true}))
         return DEVICE_IGNORED;
-    return access_workloads_admission(&policy->policy, NULL, &d) == ACCESS_REFUSED ? DEVICE_REFUSED : DEVICE_ADMITTED;
+    return access_workloads_match(&policy->policy, &d, NULL) == ADMITTED_NO ? DEVICE_REFUSED : DEVICE_ADMITTED;
 }
 
 bool policy_devices_admits_nobody(const struct document *policy)

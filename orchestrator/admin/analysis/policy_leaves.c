@@ -21,28 +21,16 @@ bool policy_leaves_include(const struct policy *p, bool (*matches)(const struct 
     return false;
 }
 
-bool policy_leaves_pass_stage(const struct policy_stage *stage, policy_leaf_test is_met, const void *arg)
+bool policy_leaves_pass_stage(const struct policy_stage *stage, requester_filter is_met, const void *arg)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    size_t count = factors_leaves(&stage->factors, leaves);
-    uint64_t met = 0;
-    for (size_t i = 0; i < count; i++)
-        met |= (uint64_t)is_met(leaves[i], arg) << i;
-    return factors_hold(&stage->factors, met);
+    const struct admission_question q = {.assumes_conditions = true, .filter = is_met, .filter_arg = arg};
+    return admission_of_stage(&q, stage, REQUESTER_ANYBODY, NULL) != ADMITTED_NO;
 }
 
-bool policy_leaves_pass_template(const struct policy_template *t, policy_leaf_test is_met, const void *arg)
+bool policy_leaves_pass(const struct policy *p, const struct policy_template *t, requester_filter is_met,
+                        const void *arg)
 {
-    for (size_t i = 0; i < t->stage_count; i++)
-        if (!policy_leaves_pass_stage(&t->stages[i], is_met, arg))
-            return false;
-    return true;
-}
-
-bool policy_leaves_pass(const struct policy *p, policy_leaf_test is_met, const void *arg)
-{
-    for (size_t i = 0; i < p->template_count; i++)
-        if (policy_leaves_pass_template(&p->templates[i], is_met, arg))
-            return true;
-    return false;
+    const struct admission_question q = {
+        .policy = p, .template = t, .assumes_conditions = true, .filter = is_met, .filter_arg = arg};
+    return admission_of(&q, REQUESTER_ANYBODY, NULL) != ADMITTED_NO;
 }

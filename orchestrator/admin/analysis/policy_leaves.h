@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_LEAVES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_LEAVES_H
 
-#include "common/documents/document.h"
+#include "common/admission/admission.h"
 
 #define POLICY_LEAVES_MAX (STAGES_ALL_MAX * FACTOR_LEAVES_MAX)
 
@@ -10,11 +10,10 @@
 size_t policy_leaves(const struct policy *p, const struct factor *ret[POLICY_LEAVES_MAX]);
 bool policy_leaves_include(const struct policy *p, bool (*matches)(const struct factor *leaf));
 
-/* These return whether the factors pass if exactly the leaves that is_met accepts are met. For a policy, one template
- * is enough. */
-typedef bool (*policy_leaf_test)(const struct factor *leaf, const void *arg);
-bool policy_leaves_pass_stage(const struct policy_stage *stage, policy_leaf_test is_met, const void *arg);
-bool policy_leaves_pass_template(const struct policy_template *t, policy_leaf_test is_met, const void *arg);
-bool policy_leaves_pass(const struct policy *p, policy_leaf_test is_met, const void *arg);
+/* These ask admission_of whether anybody can pass with only the leaves that is_met accepts. `t` is NULL for any
+ * template. */
+bool policy_leaves_pass_stage(const struct policy_stage *stage, requester_filter is_met, const void *arg);
+bool policy_leaves_pass(const struct policy *p, const struct policy_template *t, requester_filter is_met,
+                        const void *arg);
 
 #endif

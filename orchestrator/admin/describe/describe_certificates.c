@@ -226,8 +226,8 @@ void describe_certificates_of_policy(const struct root *before, const struct roo
         return;
     }
 
-    const bool admits_others = guest_check_policy(policy, NULL) != 0 &&
-                               access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+    const bool admits_others = guest_check_policy(&policy->policy, NULL) != 0 &&
+                               readers_include_unenrolled(&(struct admission_question){.policy = &policy->policy});
     if (reads_certificate && starts_admitting(before, after))
         change_words_add(w, WORDS_WARNINGS, "Policy %s still needs a device CA for `device_ca` or SPIFFE ids.",
                          policy->name);

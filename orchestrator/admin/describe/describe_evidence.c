@@ -44,7 +44,7 @@ static bool needs_evidence(const struct document *policy, const char *workload)
 {
     struct device d = {.ak_hash = {1}};
     WORDS_COPY(d.id, workload);
-    return access_workloads_match(&policy->policy, &d, NULL) != MATCH_ADMITTED;
+    return access_workloads_match(&policy->policy, &d, NULL) != ADMITTED_YES;
 }
 
 /* The policy has checked TPMs so far, or checks those of others, or the workload has a TPM or a chip to be checked, or

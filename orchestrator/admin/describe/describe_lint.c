@@ -269,7 +269,7 @@ static bool is_settled(const struct compared *both, const struct compared_policy
     const struct policy *policy = &p->version[AFTER]->policy;
     if (status == NULL || !str_equal(m->code, "no-evidence"))
         return false;
-    return p->has_named_unchecked || !policy_leaves_pass(policy, is_met_without_evidence, status);
+    return p->has_named_unchecked || !policy_leaves_pass(policy, NULL, is_met_without_evidence, status);
 }
 
 static int describe_one(const struct compared *both, const struct compared_policy *p, struct warnings k,

@@ -26,7 +26,7 @@
 struct search {
     const struct document *policy;
     const struct device *device;
-    enum access_match match;
+    enum admitted match;
     bool has_request;
 };
 
@@ -40,17 +40,16 @@ static bool compare_request(void *search, struct bytes body)
         return false;
 
     json_auto_t *values = pcr_factors_enrolled(buf_view(&q.evidence));
-    const enum access_match match = access_workloads_match(&s->policy->policy, s->device, values);
-    s->match = s->has_request && match != s->match ? MATCH_UNKNOWN : match;
+    const enum admitted match = access_workloads_match(&s->policy->policy, s->device, values);
+    s->match = s->has_request && match != s->match ? ADMITTED_PERHAPS : match;
     s->has_request = true;
-    return s->match == MATCH_UNKNOWN;
+    return s->match == ADMITTED_PERHAPS;
 }
 
-enum access_match describe_pcrs_match(struct posted_requests *posted, const struct document *policy,
-                                      const struct device *d)
+enum admitted describe_pcrs_match(struct posted_requests *posted, const struct document *policy, const struct device *d)
 {
     struct search s = {policy, d, access_workloads_match(&policy->policy, d, NULL), false};
-    if (s.match != MATCH_UNKNOWN)
+    if (s.match != ADMITTED_PERHAPS)
         return s.match;
 
     if (posted->remote != NULL)
@@ -147,8 +146,8 @@ static void describe_if_left(const struct compared *k, const struct compared_pol
             devices_by_id(k->network[BEFORE].inventory, bytes_str(name), &d, NULL) != 0)
             continue;
 
-        if (access_workloads_admission(&policy->policy, NULL, &d) == ACCESS_BY_NAME &&
-            access_workloads_match(&policy->policy, &d, json_object_iter_value(i)) == MATCH_REFUSED)
+        if (access_workloads_needs_name(&policy->policy, &d) &&
+            access_workloads_match(&policy->policy, &d, json_object_iter_value(i)) == ADMITTED_NO)
             access_names_add(&left, name);
     }
     if (left.count == 0)

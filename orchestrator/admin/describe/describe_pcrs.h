@@ -13,8 +13,8 @@ struct posted_requests {   /* set `remote`, and call remote_items_done in the en
 };
 
 /* Does the policy admit the workload with the values that it enrolled with? */
-enum access_match describe_pcrs_match(struct posted_requests *posted, const struct document *policy,
-                                      const struct device *d);
+enum admitted describe_pcrs_match(struct posted_requests *posted, const struct document *policy,
+                                  const struct device *d);
 
 /* Lists the address and time of each refused host whose values only the later version of the policy admits. */
 void describe_pcrs_refusals(const struct document *before, const struct document *after, struct remote *r,

@@ -42,45 +42,48 @@ struct comparison {
 
 /* ---- comparing */
 
-static bool admits_unenrolled(const struct document *policy)
+static struct admission_question question_of(const struct compared *both, const struct compared_policy *p,
+                                             enum side side)
 {
-    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+    return access_workloads_question(&both->network[side], &p->version[side]->policy, NULL);
 }
 
-/* If a token is needed and enrolment is not, the change names the tokens' subjects instead of every workload. */
-static enum access_admission admission_of(const struct document *policy, const struct device *d)
+static bool admits_unenrolled(const struct compared *both, const struct compared_policy *p, enum side side)
 {
-    if (policy == NULL || d == NULL)
-        return ACCESS_REFUSED;
+    if (p->version[side] == NULL)
+        return false;
 
-    const enum access_admission admission = access_workloads_admission(&policy->policy, NULL, d);
-    if (admission == ACCESS_BY_FACTORS && admits_unenrolled(policy) && access_subjects_are_required(&policy->policy))
-        return ACCESS_REFUSED;
-    return admission;
+    const struct admission_question q = question_of(both, p, side);
+    return readers_include_unenrolled(&q);
 }
 
-static enum gain gain_of(enum access_admission admission, enum access_match match)
+static bool admits(const struct document *policy, const struct device *d)
 {
-    if (match == MATCH_REFUSED)
+    return policy != NULL && d != NULL && access_workloads_match(&policy->policy, d, NULL) != ADMITTED_NO;
+}
+
+static enum gain gain_of(bool is_named, enum admitted match)
+{
+    if (match == ADMITTED_NO)
         return GAIN_OTHER_PCRS;
-    if (admission != ACCESS_BY_NAME)
+    if (!is_named)
         return GAIN_UNNAMED;
-    return match == MATCH_ADMITTED ? GAIN_NAMED : GAIN_UNMEASURED;
+    return match == ADMITTED_YES ? GAIN_NAMED : GAIN_UNMEASURED;
 }
 
 static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *d, bool was_enrolled)
 {
     const struct document *policy = p->version[AFTER];
-    const enum access_admission admission = admission_of(policy, d);
+    const bool is_named = access_workloads_needs_name(&policy->policy, d);
     const bool has_source = was_enrolled && describe_evidence_source(k->both, p, d->id) != NULL;
-    const enum access_match match = has_source ? MATCH_ADMITTED : describe_pcrs_match(&k->requests, policy, d);
+    const enum admitted match = has_source ? ADMITTED_YES : describe_pcrs_match(&k->requests, policy, d);
 
     struct difference *to = &k->differences[p - k->both->policies];
-    access_names_add(&to->gained[gain_of(admission, match)], d->id);
-    if (match == MATCH_REFUSED)
+    access_names_add(&to->gained[gain_of(is_named, match)], d->id);
+    if (match == ADMITTED_NO)
         return;
 
-    if (!admits_unenrolled(policy) && (admission == ACCESS_BY_NAME || match == MATCH_ADMITTED))
+    if (!admits_unenrolled(k->both, p, AFTER) && (is_named || match == ADMITTED_YES))
         access_names_add(&to->granted, d->id);
     if (was_enrolled)
         access_names_add(&to->enrolled, d->id);
@@ -120,8 +123,8 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         if (is_same && !p->has_new_rules && !has_other_prefixes(p))
             continue;
 
-        const bool was = admission_of(p->version[BEFORE], before) != ACCESS_REFUSED;
-        const bool is = admission_of(p->version[AFTER], after) != ACCESS_REFUSED;
+        const bool was = admits(p->version[BEFORE], before);
+        const bool is = admits(p->version[AFTER], after);
         is_used |= is;
         if (was)
             access_names_add(is ? &k->differences[i].kept : &k->differences[i].lost, name);
@@ -207,23 +210,40 @@ static struct description secrets_of(const struct document *policy, json_t *pref
     if (has_none)
         description_add(&text, " ", "that are put under it");
 
-    const bool is_divided = access_subjects_check_name(&policy->policy, "", NULL) != 0;
+    const bool is_divided = access_subjects_are_divided(&policy->policy);
     description_add(&text, " ", "(policy %s%s)", policy->name, is_divided ? ", only below its own name" : "");
     return text;
 }
 
 struct subject_comparison {
-    const struct document *other; /* the other version of the policy, or NULL */
+    const struct admission_question *other; /* about the other version of the policy, or NULL */
     const char *when, *secrets;
     struct change_words *words;
 };
 
-static void describe_subject(void *arg, const char *subject)
+static void describe_subject(void *arg, const struct requester *who, enum admitted)
 {
     const struct subject_comparison *c = arg;
-    if (c->other == NULL || !access_subjects_include(&c->other->policy, subject))
-        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(subject).text, c->when,
+    if (c->other != NULL && admission_of(c->other, who, NULL) != ADMITTED_NO)
+        return;
+
+    if (who->kind != REQUESTER_ENROLLED)
+        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(who).text, c->when,
                          c->secrets);
+    else if (str_equal(c->when, "now"))
+        change_words_add(c->words, WORDS_ACCESS, "%s.", access_subjects_explain_refusal(who).text);
+}
+
+static void describe_subjects(const struct compared *both, const struct compared_policy *p, enum side side,
+                              const char *secrets, struct change_words *w)
+{
+    const enum side other_side = side == BEFORE ? AFTER : BEFORE;
+    const struct admission_question q = question_of(both, p, side);
+    const struct admission_question other =
+        p->version[other_side] != NULL ? question_of(both, p, other_side) : (struct admission_question){};
+    readers_each_other(&q, describe_subject,
+                       &(struct subject_comparison){other.policy != NULL ? &other : NULL,
+                                                    side == AFTER ? "now" : "no longer", secrets, w});
 }
 
 /* A new policy protects no stored version yet. */
@@ -259,7 +279,7 @@ static void describe_gains(const struct compared *both, const struct compared_po
                            struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[AFTER], p->prefixes[AFTER]);
-    const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
+    const bool is_opened = admits_unenrolled(both, p, AFTER) && !admits_unenrolled(both, p, BEFORE);
 
     static const char *const phrases[GAINS][2] = {
         [GAIN_NAMED] = {"can now open", ""},
@@ -276,11 +296,7 @@ static void describe_gains(const struct compared *both, const struct compared_po
     }
     note_grants(p, p->prefixes[AFTER], &d->granted, w);
 
-    access_subjects_each(&p->version[AFTER]->policy, NULL, describe_subject,
-                         &(struct subject_comparison){p->version[BEFORE], "now", secrets.text, w});
-    if (is_opened && !access_subjects_are_required(&p->version[AFTER]->policy))
-        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
-                         secrets.text);
+    describe_subjects(both, p, AFTER, secrets.text, w);
 
     /* Any edit of a policy may admit more, unless it takes workloads out. */
     w->gives_access |= gained_count > 0 || is_opened || (p->has_new_rules && d->lost.count == 0);
@@ -295,16 +311,16 @@ static void describe_gains(const struct compared *both, const struct compared_po
         change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
 }
 
-static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
+static void describe_losses(const struct compared *both, const struct compared_policy *p, const struct difference *d,
+                            struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
     const bool is_old = policy_prefix_of(p->version[BEFORE]).is_old;
     if (d->lost.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s.", access_names_describe(&d->lost).text,
                          secrets.text, is_old ? ", as far as values are still under that old policy" : "");
-    access_subjects_each(&p->version[BEFORE]->policy, NULL, describe_subject,
-                         &(struct subject_comparison){p->version[AFTER], "no longer", secrets.text, w});
-    if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
+    describe_subjects(both, p, BEFORE, secrets.text, w);
+    if (admits_unenrolled(both, p, BEFORE) && !admits_unenrolled(both, p, AFTER))
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
 }
 
@@ -323,7 +339,8 @@ static void note_reader(void *readers, const char *workload)
 /* `e` is NULL for a version under any template. */
 static bool keeps_reader(struct readers *r, const struct envelope *e)
 {
-    r->is_found = access_workloads_admission(r->policy, e, NULL) != ACCESS_REFUSED;
+    const struct admission_question q = access_workloads_question(&r->both->network[AFTER], r->policy, e);
+    r->is_found = readers_include_unenrolled(&q);
     (void)access_workloads_each(&r->both->network[BEFORE], r->policy, e, note_reader, r);
     return r->is_found;
 }
@@ -359,7 +376,7 @@ static void describe_last_workload(const struct compared *both, const struct com
     const struct description secrets = secrets_of(policy, p->prefixes[AFTER]);
     const struct document *before = p->version[BEFORE];
     const bool loses_fleet =
-        policy_fleet_is_in(&before->policy) && admits_unenrolled(before) && !admits_unenrolled(policy);
+        policy_fleet_is_in(&before->policy) && admits_unenrolled(both, p, BEFORE) && !admits_unenrolled(both, p, AFTER);
     if (loses_fleet && d->granted.count == 0)
         change_words_add(w, WORDS_SECRETS,
                          "The stored values of %s become unavailable, because its fleet has no key left.",
@@ -367,7 +384,7 @@ static void describe_last_workload(const struct compared *both, const struct com
     if (d->lost.count == 0)
         return;
 
-    if (access_subjects_check_name(&policy->policy, "", NULL) != 0)
+    if (access_subjects_are_divided(&policy->policy))
         change_words_add(w, WORDS_SECRETS,
                          "What %s opens of %s becomes unavailable, because no workload opens another's secrets there.",
                          access_names_describe(&d->lost).text, secrets.text);
@@ -392,8 +409,8 @@ static bool has_new_owner(const struct compared *both, const struct document *po
 /* Nodes apply the policy that a version names, whoever owns its prefix now. */
 static void describe_pinned_guests(const struct document *policy, const char *secrets, struct change_words *w)
 {
-    access_subjects_each(&policy->policy, NULL, describe_subject,
-                         &(struct subject_comparison){NULL, "still", secrets, w});
+    readers_each_other(&(struct admission_question){.policy = &policy->policy}, describe_subject,
+                       &(struct subject_comparison){NULL, "still", secrets, w});
     change_words_add(w, WORDS_ACCESS,
                      "Callers that are not enrolled keep the former owner's key in client.yaml, and so their access to "
                      "%s. `enfilade remove policy/%s` ends it.",
@@ -405,7 +422,7 @@ static void describe_moved(const struct compared *both, const struct compared_po
                            enum side side, struct change_words *w)
 {
     json_auto_t *prefixes = prefixes_only_on(p, side);
-    const bool keeps_guests = admits_unenrolled(p->version[BEFORE]) && admits_unenrolled(p->version[AFTER]);
+    const bool keeps_guests = admits_unenrolled(both, p, BEFORE) && admits_unenrolled(both, p, AFTER);
     if (json_object_size(prefixes) == 0 || (d->kept.count == 0 && !keeps_guests))
         return;
 
@@ -476,7 +493,7 @@ static void describe_policy_difference(const struct compared *both, struct compa
     if (p->version[AFTER] != NULL && p->has_new_rules)
         describe_evidence(both, p, w);
     if (p->version[BEFORE] != NULL)
-        describe_losses(p, d, w);
+        describe_losses(both, p, d, w);
     if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
         return;
 

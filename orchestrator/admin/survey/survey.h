@@ -72,6 +72,7 @@ struct survey_secret {
     const struct root_owner *team; /* its prefix, if that has a team; otherwise NULL */
     int margin;                    /* further node failures that it tolerates; negative if it cannot be opened */
     bool has_expired;              /* its margin is negative then, but its owner chose the date, so that is no outage */
+    bool is_unadmitted;            /* no enrolled workload is admitted to it, which is no outage */
     bool has_spares_but_for_key;   /* its margin is 0 only because its token key is in one node */
     bool opens_for_former_operators; /* the shares of people who no longer operate any node are enough */
     size_t lost_count;

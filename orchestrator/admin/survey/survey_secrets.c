@@ -11,7 +11,8 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/analysis/approver_shortage.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
@@ -23,6 +24,8 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define REMOVED_NAMES_MAX 200u /* characters, so that the command fits into a finding */
 
 /* ---- one stage */
 
@@ -160,7 +163,58 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
     }
 }
 
-static int check_documents(const struct survey *s, const struct survey_secret *secret, struct err *err)
+struct gone {
+    const struct policy *policy;
+    struct description names;
+    bool has_pattern;
+};
+
+static void note_gone(void *gone, const struct requester *who, enum admitted)
+{
+    struct gone *g = gone;
+    description_add(&g->names, " ", "%s", who->device->id);
+    g->has_pattern |= !access_workloads_is_listed(g->policy, who->device->id);
+}
+
+/* The nodes cannot tell a workload that was removed for good from one that is revoked until it is trusted again. So the
+ * outage lasts until the policy no longer lists it. */
+static int explain_revoked(const struct survey *s, const struct survey_secret *secret, struct err *err)
+{
+    struct gone g = {.policy = &secret->policy->policy};
+    const struct admission_question text = {g.policy, &secret->envelope->envelope, .assumes_conditions = true};
+    const bool is_complete = readers_each_workload(&text, shelf_inventory(s->remote->shelf), note_gone, &g);
+
+    CLEANUP(prefix_policies_done) struct prefix_policies policies;
+    prefix_policies_open(&policies, s->remote->shelf);
+    const struct description target = prefix_policies_target(&policies, secret->policy);
+
+    struct description advice =
+        printed_text("add one with `enfilade add --workloads NAME --for %s`, or lift a revocation", target.text);
+    if (is_complete && !g.has_pattern && strlen(g.names.text) <= REMOVED_NAMES_MAX)
+        description_add(&advice, ". ", "If nobody is meant to read there, run `enfilade remove %s --for %s`",
+                        g.names.text, target.text);
+    return err_set(err, ERR_REVOKED, "nobody can pass %s: every workload that it admits is revoked; %s",
+                   policy_label(&policies, secret->policy->name).text, advice.text);
+}
+
+static int check_readers(const struct survey *s, struct survey_secret *secret, struct readers_search *search,
+                         struct err *err)
+{
+    const struct admission_question q = {&secret->policy->policy, &secret->envelope->envelope,
+                                         .root = shelf_root(s->remote->shelf), .status = s->status};
+    const int rc = readers_check(&q, search, err);
+    secret->is_unadmitted = rc == ERR_NOT_FOUND;
+    if (rc == ERR_REVOKED && !access_subjects_are_divided(q.policy))
+        return explain_revoked(s, secret, err);
+
+    /* A stage that the nodes report as closed has its cause already. */
+    if (rc == 0 || rc == ERR_NOT_FOUND || secret->margin < 0)
+        return 0;
+    return access_subjects_are_divided(q.policy) ? rc : err_wrap(err, rc, "nobody can pass policy %s", q.policy->name);
+}
+
+static int check_documents(const struct survey *s, struct survey_secret *secret, struct readers_search *search,
+                           struct err *err)
 {
     const char *policy = secret->envelope->envelope.policy_name;
     TRY(shelf_fresh(s->remote->shelf, s->now_ms, err));
@@ -176,19 +230,13 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
         return err_set(err, ERR_EXPIRED,
                        "its version has expired after 3,650 days, which was the default of an earlier release, and its "
                        "owner must run `enfilade renew --keep-dates`");
+    TRY(check_readers(s, secret, search, err));
     if (secret->margin < 0) /* its stages have already given a cause */
         return 0;
 
     /* This checks the owner's signature, and the rules on which nodes may serve together. */
     TRY(impact_opens(&(struct impact_state){s->roster, s->status, s->impact}, secret->policy, secret->envelope, err));
-    TRY(shelf_team_check_release(s->remote->shelf, secret->policy, secret->envelope, err));
-    TRY(closure_check_caller(s->status, &secret->policy->policy, &secret->envelope->envelope, err));
-
-    const struct approver_question q = {shelf_inventory(s->remote->shelf), s->status, secret->policy,
-                                        &secret->envelope->envelope,       NULL,      0};
-    if (approver_shortage_find(&q).is_total)
-        return err_set(err, ERR_APPROVALS, "policy %s has too few approvers left for any of its workloads", policy);
-    return 0;
+    return shelf_team_check_release(s->remote->shelf, secret->policy, secret->envelope, err);
 }
 
 static void evaluate_copies(struct survey_secret *secret)
@@ -207,7 +255,7 @@ static void evaluate_copies(struct survey_secret *secret)
     (void)snprintf(secret->why, sizeof(secret->why), "its large value has %u cop%s", count, count == 1 ? "y" : "ies");
 }
 
-static void evaluate(const struct survey *s, struct survey_secret *secret)
+static void evaluate(const struct survey *s, struct survey_secret *secret, struct readers_search *search)
 {
     const struct envelope *e = &secret->envelope->envelope;
     secret->policy = shelf_policy_in_force(s->remote->shelf, bytes_str(e->policy_name));
@@ -221,7 +269,7 @@ static void evaluate(const struct survey *s, struct survey_secret *secret)
 
     struct err why = {0};
     secret->has_expired = secret->envelope->expires_ms <= s->now_ms && !lifetime_is_old_default(secret->envelope);
-    if (check_documents(s, secret, &why) == 0)
+    if (check_documents(s, secret, search, &why) == 0)
         return;
 
     if (secret->margin >= 0)
@@ -234,7 +282,8 @@ void survey_secrets_examine(struct survey *s, struct survey_secret *secret)
     if (!s->is_brief)
         survey_payloads_count(s, secret);
 
-    evaluate(s, secret);
+    CLEANUP(readers_search_done) struct readers_search search = {.inventory = shelf_inventory(s->remote->shelf)};
+    evaluate(s, secret, &search);
     evaluate_copies(secret);
 }
 
@@ -385,12 +434,13 @@ static void copy_verdict(const struct survey_secret *from, struct survey_secret 
 /* Each large value has its own copies, so those are counted after the verdicts were shared. */
 static void examine_all(struct survey *s)
 {
+    CLEANUP(readers_search_done) struct readers_search search = {.inventory = shelf_inventory(s->remote->shelf)};
     json_auto_t *layouts = json_object();
     for (size_t i = 0; i < s->secret_count; i++) {
         struct survey_secret *secret = &s->secrets[i];
         secret->group = find_group(s, i, layouts);
         if (secret->group == i)
-            evaluate(s, secret);
+            evaluate(s, secret, &search);
         else
             copy_verdict(&s->secrets[secret->group], secret);
     }

@@ -120,7 +120,7 @@ static void lint_assumes_that_anybody_meets_a_silent_factor(void **state)
     struct document *d = policy_with(&row, "");
 
     assert_true(lint_says(d, ANYBODY));
-    assert_true(lint_says(d, STRANGER));
+    assert_false(lint_says(d, STRANGER)); /* its policy admits no guests */
     assert_true(lint_says(d, NOT_ENROLLED));
     assert_int_equal(policy_devices_admission(d, "db-1"), DEVICE_IGNORED);
     document_unref(d);
@@ -159,13 +159,13 @@ static void guests_are_admitted_only_if_the_row_allows_it(void **state)
     (void)state;
     struct factor_type row = silent_row();
     struct document *d = policy_with(&row, ", {evidence: {format: toy, least: 3}}");
-    assert_int_equal(guest_check_policy(d, NULL), ERR_DEVICE);
+    assert_int_equal(guest_check_policy(&d->policy, NULL), ERR_DEVICE);
 
     row.strength = prefix_factor.strength;
-    assert_int_equal(guest_check_policy(d, NULL), ERR_DEVICE);
+    assert_int_equal(guest_check_policy(&d->policy, NULL), ERR_DEVICE);
 
     row.strength = needs_nothing;
-    assert_int_equal(guest_check_policy(d, NULL), 0);
+    assert_int_equal(guest_check_policy(&d->policy, NULL), 0);
     document_unref(d);
 }
 

@@ -1,5 +1,5 @@
 /* prefix: a toy factor, `prefix: web`: the device's id begins with this name. */
-#include "common/factors/factor.h"
+#include "common/factors/requester.h"
 #include <string.h>
 
 static int read_prefix(struct reader *r, const void *raw, void *ret_terms)
@@ -7,7 +7,7 @@ static int read_prefix(struct reader *r, const void *raw, void *ret_terms)
     return read_name(r, "prefix", raw, ret_terms);
 }
 
-static bool admits_id(const void *terms, const char *id)
+static bool has_prefix(const void *terms, const char *id)
 {
     const char *prefix = terms;
     return strncmp(id, prefix, strlen(prefix)) == 0;
@@ -19,13 +19,19 @@ static int judge_prefix(const void *terms, const struct appraise_facts *facts, s
     const char *id = facts->device != NULL ? facts->device->id : "";
     explanation_expected(ret, "an id that begins with %s", prefix);
     explanation_actual(ret, "%s", id);
-    return admits_id(terms, id) ? 0 : ERR_DEVICE;
+    return has_prefix(terms, id) ? 0 : ERR_DEVICE;
 }
 
 static struct factor_strength strength_of(const void *terms)
 {
     (void)terms;
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 5};
+}
+
+static enum admitted admits(const void *terms, const struct requester_facts *facts)
+{
+    const struct device *d = facts->who.device;
+    return d == NULL || has_prefix(terms, d->id) ? ADMITTED_YES : ADMITTED_NO;
 }
 
 const struct factor_type prefix_factor = {
@@ -35,6 +41,6 @@ const struct factor_type prefix_factor = {
     .terms_len = sizeof(name_text),
     .evaluate = judge_prefix,
     .strength = strength_of,
-    .admits_id = admits_id,
+    .admits = admits,
     .is_checked_in_dry_run = true,
 };

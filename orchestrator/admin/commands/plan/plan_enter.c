@@ -162,8 +162,8 @@ static int edit(const struct newcomer *n, struct pcr_newcomer entry, struct plan
 
 static bool admits_by_name(const struct newcomer *n, const struct document *policy, const json_t *values)
 {
-    return access_workloads_admission(&policy->policy, NULL, &n->device) == ACCESS_BY_NAME &&
-           access_workloads_match(&policy->policy, &n->device, values) == MATCH_ADMITTED;
+    return access_workloads_needs_name(&policy->policy, &n->device) &&
+           access_workloads_match(&policy->policy, &n->device, values) == ADMITTED_YES;
 }
 
 /* `source` is the factor from which the values come, or NULL. */
@@ -175,7 +175,7 @@ static int enter_values(const struct newcomer *n, json_t *values, json_t *source
     TRY(edit(n, (struct pcr_newcomer){n->device.id, values, source, n->may_be_weaker, .arg = n}, draft, err));
 
     const bool is_for_guests = policy_devices_admission(draft->document, n->device.id) == DEVICE_IGNORED;
-    const enum access_match needed = is_for_guests ? MATCH_ADMITTED : MATCH_UNKNOWN;
+    const enum admitted needed = is_for_guests ? ADMITTED_YES : ADMITTED_PERHAPS;
     if (access_workloads_match(&draft->document->policy, &n->device, values) < needed)
         return err_set(err, ERR_CONFIG, "it asks for other evidence than the workload has enrolled with");
     return 0;
@@ -194,7 +194,7 @@ static int enter_without_source(const struct newcomer *n, struct planned_policy 
 {
     json_auto_t *entries = policy_entries_list(draft->document);
     const bool is_named = json_object_get(entries, n->device.id) != NULL; /* without evidence, although it has a TPM */
-    if (!is_named && access_workloads_admission(&draft->document->policy, NULL, &n->device) == ACCESS_BY_NAME)
+    if (!is_named && access_workloads_needs_name(&draft->document->policy, &n->device))
         return 0;
 
     const bool has_hardware = !bytes_is_zero(BYTES_OF(n->device.ak_hash)) || n->device.chip_id_len > 0;

@@ -25,7 +25,7 @@ int plan_leave_policy(const struct planning *p, const char *workload, struct pla
 static int leave_policy(const struct planning *p, const struct device *d, struct planned_policy *draft, struct err *err)
 {
     TRY(plan_leave_policy(p, d->id, draft, err));
-    if (access_workloads_admission(&draft->document->policy, NULL, d) == ACCESS_REFUSED)
+    if (access_workloads_match(&draft->document->policy, d, NULL) == ADMITTED_NO)
         return 0;
     return err_set(err, ERR_CONFIG,
                    "policy %s would still admit %s, by a pattern or without asking for its name. Edit that policy, or "
@@ -41,13 +41,9 @@ struct search {
     json_t *found; /* {"SECRET under policy POLICY": the highest version} */
 };
 
-/* A policy for guests admits a caller for its evidence or token, whatever workload it is. */
 static bool admits(const struct policy *policy, const struct device *d)
 {
-    return access_workloads_admission(policy, NULL, d) != ACCESS_REFUSED &&
-           (access_workloads_admission(policy, NULL, NULL) == ACCESS_REFUSED ||
-            access_workloads_match(policy, d, NULL) == MATCH_ADMITTED ||
-            access_workloads_admission(policy, NULL, d) == ACCESS_BY_NAME);
+    return access_workloads_match(policy, d, NULL) != ADMITTED_NO;
 }
 
 static bool is_open(void *search, const struct document *policy, const struct root_owner *o)
@@ -61,7 +57,7 @@ static void note_version(void *search, const struct prefix_version *v)
     const struct search *s = search;
     const struct document *d = v->envelope;
     const struct policy *policy = &v->policy->policy;
-    if (access_workloads_admission(policy, &d->envelope, s->device) == ACCESS_REFUSED)
+    if (!admission_may_open(&(struct admission_question){policy, &d->envelope, .assumes_conditions = true}, s->device))
         return;
 
     const struct description what = printed_text("%s under policy %s", d->envelope.secret_name, policy->name);

@@ -9,6 +9,7 @@
 #include "common/documents/secret_name.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
@@ -100,7 +101,7 @@ static bool refuses_request(const struct planning *p, const struct document *pol
         return false;
 
     json_auto_t *values = pcr_factors_enrolled(buf_view(&q->evidence));
-    return access_workloads_match(&policy->policy, &q->device, values) == MATCH_REFUSED;
+    return access_workloads_match(&policy->policy, &q->device, values) == ADMITTED_NO;
 }
 
 static void check_admitted(const struct checking *c, const struct file_member *w)
@@ -182,7 +183,7 @@ static void mark_leaf(const struct network_file *f, const struct factor *leaf, b
         const struct device_name_terms *t = leaf->terms;
         for (size_t i = 0; i < t->count; i++)
             mark_names(f, t->patterns[i].head, marks);
-    } else if (leaf->type->admits_id != NULL) {
+    } else if (!requester_may_meet(leaf, "")) { /* another factor that depends on the name */
         mark_names(f, "", marks);
     }
 }

@@ -453,7 +453,7 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
     if (rc == 0)
         rc = precheck_document(d, SOURCE, &why);
-    if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
+    if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(&d->policy, NULL) != 0)
         rc =
             err_set(&why, ERR_USAGE, "only an enrolled workload can meet this, so it cannot be combined with --guests");
     if (rc == 0 && question == PER_DAY && has(a, PER_DAY))

@@ -160,7 +160,7 @@ int new_checks_find(const struct new_defaults *network, const struct document *o
         TRY(copy_from(own, true, network->status, wanted, ret, err));
 
     for (size_t i = 0; i < network->model_count && json_array_size(wanted) > 0; i++)
-        if (network->models[i] != own && guest_check_policy(network->models[i], NULL) != 0)
+        if (network->models[i] != own && guest_check_policy(&network->models[i]->policy, NULL) != 0)
             TRY(copy_from(network->models[i], false, network->status, wanted, ret, err));
 
     if (ret->alternatives == NULL || json_array_size(wanted) == 0)

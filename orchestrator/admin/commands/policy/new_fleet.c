@@ -10,6 +10,7 @@
 #include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
+#include "common/factors/fleet.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -228,10 +229,11 @@ struct overlap {
     bool is_found;
 };
 
-static void compare_subject(void *overlap, const char *subject)
+static void compare_subject(void *overlap, const struct requester *who, enum admitted)
 {
     struct overlap *o = overlap;
-    o->is_found |= access_subjects_include(o->own, subject);
+    const struct admission_question own = {o->own, .assumes_conditions = true};
+    o->is_found |= who->subject != NULL && admission_of(&own, who, NULL) != ADMITTED_NO;
 }
 
 /* `policy new` copies a prefix's fleet into a further policy, such as one with approvers. */
@@ -242,7 +244,8 @@ static bool has_same_fleet(const struct prefix_policies *s, const struct prefix_
         return false;
 
     struct overlap overlap = {&own->policy, false};
-    access_subjects_each(&p->document->policy, NULL, compare_subject, &overlap);
+    readers_each_other(&(struct admission_question){&p->document->policy, .assumes_conditions = true}, compare_subject,
+                       &overlap);
     return overlap.is_found && policy_fleet_is_in(&p->document->policy);
 }
 
@@ -322,7 +325,7 @@ static int save(const struct fleet *f, const char *policy, const char *text, str
 
 int new_fleet_write(const struct new_fleet_order *order, struct err *err)
 {
-    CLEANUP(fleet_done) struct fleet f = {order, .roots = json_pack("[s]", POLICY_FLEET_MARK), .drafts = json_object()};
+    CLEANUP(fleet_done) struct fleet f = {order, .roots = json_pack("[s]", FLEET_MARK), .drafts = json_object()};
     if (!path_is_directory(order->directory))
         return err_set(err, ERR_USAGE,
                        "%s is not a directory. Run `enfilade plan --export network.yaml` first, or give the directory "

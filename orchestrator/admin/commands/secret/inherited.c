@@ -88,29 +88,25 @@ static struct choice find_choice(const struct remote *r, const struct remote_sec
 
 /* ---- telling the user */
 
-static void add_subject(void *readers, const char *subject)
+static void add_other_reader(void *readers, const struct requester *who, enum admitted)
 {
-    description_add(readers, ", ", "%s", subject);
+    if (who->kind != REQUESTER_ENROLLED && who->subject != NULL)
+        description_add(readers, ", ", "%s", access_subjects_name(who).text);
+    else if (who->kind != REQUESTER_ENROLLED)
+        description_add(readers, ", and by ", "any caller that meets the policy's factors");
 }
 
 static struct description describe_readers(const struct remote *r, const struct put_plan *plan)
 {
-    const struct policy *p = &plan->policy->policy;
     const struct envelope *templates = plan->inherits[PUT_RULE_WEAKEST] ? &plan->held.latest->envelope : NULL;
-    struct access_network n = {
-        .root = shelf_root(r->shelf), .inventory = shelf_inventory(r->shelf), .status = plan->status};
+    const struct admission_question q = {&plan->policy->policy, templates, plan->secret.name,
+                                         .root = shelf_root(r->shelf), .status = plan->status};
     struct access_names names = {.count = 0};
-    struct description readers = {{0}};
+    const bool is_complete = readers_each_workload(&q, shelf_inventory(r->shelf), access_names_add_reader, &names);
 
-    if (access_subjects_are_required(p))
-        access_subjects_each(p, plan->secret.name, add_subject, &readers);
-    if (readers.text[0] != '\0')
-        return readers;
-
-    const bool is_complete = access_workloads_each(&n, p, templates, access_names_add, &names);
-    if (names.count > 0)
-        description_add(&readers, "", "%s", access_names_describe(&names).text);
-    if (!is_complete || access_workloads_admission(p, templates, NULL) != ACCESS_REFUSED)
+    struct description readers = access_names_describe(&names);
+    readers_each_other(&q, add_other_reader, &readers);
+    if (!is_complete)
         description_add(&readers, ", and by ", "any caller that meets the policy's factors");
     if (readers.text[0] == '\0')
         description_add(&readers, "", "no workload that is enrolled now");

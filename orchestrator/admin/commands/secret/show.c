@@ -47,9 +47,9 @@ static void add_build(void *arg, const struct reference *want)
         s->builds[s->build_count++] = want->builds;
 }
 
-static bool admits_unenrolled(const struct showing *s)
+static struct admission_question question_of(const struct showing *s)
 {
-    return access_workloads_admission(s->access.policy, &s->envelope->envelope, NULL) != ACCESS_REFUSED;
+    return access_workloads_question(s->access.network, s->access.policy, &s->envelope->envelope);
 }
 
 static const char *name_of(const struct access_group *g, size_t index)
@@ -135,35 +135,39 @@ static void write_builds(const struct showing *s, struct buf *out)
     }
 }
 
-static void write_subject(void *out, const char *subject)
+static void write_other_reader(void *out, const struct requester *who, enum admitted)
 {
-    buf_printf(out, "  %s\n", access_subjects_describe(subject).text);
+    if (who->kind == REQUESTER_ENROLLED)
+        return;
+
+    const struct description reader = access_subjects_describe(who);
+    const size_t len = strlen(reader.text);
+    buf_printf(out, "  %.*s\n", (int)(len - (reader.text[len - 1] == ',')), reader.text);
 }
 
-static void write_enrolled(const struct showing *s, struct buf *out)
+static void write_refusal(void *out, const struct requester *who, enum admitted)
 {
-    struct access_names names = {.count = 0};
-    const bool is_complete =
-        access_workloads_each(s->access.network, s->access.policy, &s->envelope->envelope, access_names_add, &names);
-
-    buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
-    buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
+    if (who->kind == REQUESTER_ENROLLED)
+        buf_printf(out, "%s.\n", access_subjects_explain_refusal(who).text);
 }
 
 static void write_workloads(const struct showing *s, struct buf *out)
 {
-    const bool needs_token = access_subjects_are_required(s->access.policy);
-    buf_printf(out, "Workloads that can open it, if they meet the conditions of policy %s\n", s->access.policy->name);
-    if (!needs_token || !admits_unenrolled(s)) /* otherwise the subjects say it all */
-        write_enrolled(s, out);
-    if (!needs_token && admits_unenrolled(s))
-        buf_str(out, "  Callers that are not enrolled\n");
-    access_subjects_each(s->access.policy, s->envelope->envelope.secret_name, write_subject, out);
+    const struct admission_question q = question_of(s);
+    struct access_names names = {.count = 0};
+    const bool is_complete = access_workloads_each(s->access.network, q.policy, q.envelope, access_names_add, &names);
+
+    buf_printf(out, "Workloads that can open it, if they meet the conditions of policy %s\n", q.policy->name);
+    if (names.count > 0 || !readers_include_unenrolled(&q))
+        buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
+    buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
+    readers_each_other(&q, write_other_reader, out);
     write_builds(s, out);
 
     const struct document *root = s->access.network->root;
     if (s->shortage.requesters.count > 0)
         buf_printf(out, "  But %s.\n", approver_shortage_describe(root, s->policy, &s->shortage).text);
+    readers_each_other(&q, write_refusal, out);
 }
 
 static void write_groups(const struct access_groups *all, struct buf *out)
@@ -264,13 +268,15 @@ static void write_workload_json(void *arg, const char *name)
         json_text(list->json, NULL, name);
 }
 
-static void write_subject_json(void *j, const char *subject)
+static void write_subject_json(void *j, const struct requester *who, enum admitted)
 {
-    json_text(j, NULL, subject);
+    if (who->subject != NULL && who->kind != REQUESTER_ENROLLED)
+        json_text(j, NULL, access_subjects_name(who).text);
 }
 
 static void write_workloads_json(const struct showing *s, struct json *j)
 {
+    const struct admission_question q = question_of(s);
     struct workload_list list = {j, 0};
     json_open(j, "workloads", '[');
     const bool is_complete =
@@ -278,13 +284,13 @@ static void write_workloads_json(const struct showing *s, struct json *j)
     json_close(j, ']');
     json_number(j, "workload_count", list.count);
     json_flag(j, "workloads_complete", is_complete && list.count <= WORKLOADS_LISTED);
-    json_flag(j, "admits_unenrolled", admits_unenrolled(s));
+    json_flag(j, "admits_unenrolled", readers_include_unenrolled(&q));
     if (s->shortage.requesters.count > 0)
         json_text(j, "too_few_approvers",
                   approver_shortage_describe(s->access.network->root, s->policy, &s->shortage).text);
 
     json_open(j, "subjects", '[');
-    access_subjects_each(s->access.policy, s->envelope->envelope.secret_name, write_subject_json, j);
+    readers_each_other(&q, write_subject_json, j);
     json_close(j, ']');
 
     json_open(j, "builds", '[');

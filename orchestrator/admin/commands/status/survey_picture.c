@@ -99,8 +99,9 @@ static void put_workloads(const struct survey *s, const struct survey_secret *se
     bool has_others = false;
     if (secret->policy != NULL) {
         const struct policy *p = &secret->policy->policy;
-        has_others = !access_workloads_each(&s->network, p, e, access_names_add, &names) ||
-                     access_workloads_admission(p, e, NULL) != ACCESS_REFUSED;
+        const struct admission_question q = access_workloads_question(&s->network, p, e);
+        has_others =
+            !access_workloads_each(&s->network, p, e, access_names_add, &names) || readers_include_unenrolled(&q);
     }
 
     html_format(out, "<div class=\"start\">%s", access_names_describe(&names).text);

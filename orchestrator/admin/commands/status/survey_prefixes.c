@@ -106,7 +106,8 @@ static struct description describe_readers(const struct sharing *k, const struct
     struct access_names names = {.count = 0};
     (void)access_workloads_each(&k->survey->network, &policy->policy, NULL, access_names_add, &names);
     struct description who = access_names_describe(&names);
-    if (access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED)
+    const struct admission_question q = access_workloads_question(&k->survey->network, &policy->policy, NULL);
+    if (readers_include_unenrolled(&q))
         description_add(&who, ", and ", "any caller that meets its factors");
     return who;
 }

@@ -4,6 +4,7 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/requester.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/evidence/boot_image.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
@@ -186,7 +187,7 @@ static int check_leaf(struct checking *c, const struct factor *leaf, bool *ret_h
 static int check_tree(struct checking *c, const struct factor *f, bool *ret_has_build, struct err *err)
 {
     *ret_has_build = false;
-    if (c->workload != NULL && !factors_may_hold(f, c->workload))
+    if (c->workload != NULL && !requester_may_meet(f, c->workload))
         return 0;
     if (f->kind == FACTOR_LEAF)
         return check_leaf(c, f, ret_has_build, err);
