@@ -1,5 +1,6 @@
 /* policy_label: asks prefix_policies whose policy it is. */
 #include "orchestrator/admin/analysis/policy_label.h"
+#include "common/base/cleanup.h"
 #include <ctype.h>
 
 struct description policy_label(const struct prefix_policies *s, const char *policy)
@@ -22,4 +23,11 @@ struct description policy_label_capital(const struct prefix_policies *s, const c
     struct description label = policy_label(s, policy);
     label.text[0] = (char)toupper((unsigned char)label.text[0]);
     return label;
+}
+
+struct description policy_label_on(const struct shelf *shelf, const char *policy)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    prefix_policies_open_with_halted(&s, shelf);
+    return policy_label(&s, policy);
 }

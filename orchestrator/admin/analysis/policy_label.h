@@ -11,5 +11,7 @@
  * other is "policy NAME", as is one that the set lacks, and that of the prefix which covers all names. */
 struct description policy_label(const struct prefix_policies *s, const char *policy);
 struct description policy_label_capital(const struct prefix_policies *s, const char *policy); /* to begin a sentence */
+/* The same for one message, among the shelf's policies in force. */
+struct description policy_label_on(const struct shelf *shelf, const char *policy);
 
 #endif

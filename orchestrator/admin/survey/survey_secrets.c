@@ -147,8 +147,9 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
         secret->has_spares_but_for_key = holds_key && stage->count == 1 && state.margin == 0;
         secret->margin = state.margin;
         if (state.margin < 0 && state.closure != NULL)
-            (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass policy %s: %.*s",
-                           secret->envelope->envelope.policy_name, (int)state.closure->cause.len,
+            (void)snprintf(secret->why, sizeof(secret->why), "nobody can pass %.200s: %.*s",
+                           policy_label_on(s->remote->shelf, secret->envelope->envelope.policy_name).text,
+                           (int)state.closure->cause.len,
                            state.closure->cause.len > 0 ? (const char *)state.closure->cause.p : "");
         else
             WORDS_COPY(secret->why, state.why);
@@ -210,7 +211,9 @@ static int check_readers(const struct survey *s, struct survey_secret *secret, s
     /* A stage that the nodes report as closed has its cause already. */
     if (rc == 0 || rc == ERR_NOT_FOUND || secret->margin < 0)
         return 0;
-    return access_subjects_are_divided(q.policy) ? rc : err_wrap(err, rc, "nobody can pass policy %s", q.policy->name);
+    if (access_subjects_are_divided(q.policy))
+        return rc;
+    return err_wrap(err, rc, "nobody can pass %s", policy_label_on(s->remote->shelf, q.policy->name).text);
 }
 
 static int check_documents(const struct survey *s, struct survey_secret *secret, struct readers_search *search,

@@ -48,7 +48,7 @@ class Status(Case):
         self.assertIn(ADVICE, net.put("mail/smtp", "--policy mail").err)
         self.assertIn(ADVICE, net.do("carol", "secret show mail/smtp").out)
         self.assertEqual(self.findings("*", words="policy mail|mail/smtp"),
-                         [("ok", f"policy mail admits no workload to mail/smtp; {ADVICE} adds one")])
+                         [("ok", f"the policy of mail/ admits no workload to mail/smtp; {ADVICE} adds one")])
 
         verdict = net.do("alice", "network status").out.splitlines()[-1]
         self.assertIn("No workload is admitted to 1 of 2 secrets.", verdict)

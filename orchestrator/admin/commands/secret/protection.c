@@ -5,6 +5,7 @@
 #include "common/documents/devices.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "proto/tpm_check.h"
 
@@ -191,10 +192,11 @@ static void write_reason(const struct question *q, struct buf *out)
     buf_printf(out, "  The %s does not protect it, because ",
                q->check == CHECK_TPM ? "TPM check" : "check of approvals");
     if (!applies_to_policy(q) && q->check == CHECK_TPM)
-        buf_printf(out, "a stage of policy %s can be passed without an enrolled TPM.\n", q->policy->name);
+        buf_printf(out, "a stage of %s can be passed without an enrolled TPM.\n",
+                   policy_label_on(q->survey->remote->shelf, q->policy->name).text);
     else if (!applies_to_policy(q))
-        buf_printf(out, "the last stage of policy %s can be passed without them, or takes standing ones.\n",
-                   q->policy->name);
+        buf_printf(out, "the last stage of %s can be passed without them, or takes standing ones.\n",
+                   policy_label_on(q->survey->remote->shelf, q->policy->name).text);
     else if (others.count > 0)
         buf_printf(out, "%s %s not report that check with a current list.\n", access_names_describe(&others).text,
                    others.count == 1 ? "does" : "do");

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/approver_shortage.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
@@ -157,7 +158,8 @@ static void write_workloads(const struct showing *s, struct buf *out)
     struct access_names names = {.count = 0};
     const bool is_complete = access_workloads_each(s->access.network, q.policy, q.envelope, access_names_add, &names);
 
-    buf_printf(out, "Workloads that can open it, if they meet the conditions of policy %s\n", q.policy->name);
+    buf_printf(out, "Workloads that can open it, if they meet the conditions of %s\n",
+               policy_label_on(s->survey->remote->shelf, q.policy->name).text);
     if (names.count > 0 || !readers_include_unenrolled(&q))
         buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
     buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");

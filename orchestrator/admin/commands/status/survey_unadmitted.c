@@ -1,5 +1,6 @@
 /* survey_unadmitted: groups those secrets by their policies. */
 #include "orchestrator/admin/commands/status/survey_unadmitted.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -20,8 +21,9 @@ static void note_policy(struct survey *s, size_t first, bool *is_unadmitted)
     if (count > 1)
         description_add(&names, " and ", "%zu more secret%s", count - 1, description_plural(count - 1));
 
-    findings_add(s, FINDING_SECRET_NO_WORKLOAD, NULL, "policy %s admits no workload to %s; %s", secret->policy->name,
-                 names.text, survey_secrets_advise_workload(s, &secret->envelope->envelope).text);
+    findings_add(s, FINDING_SECRET_NO_WORKLOAD, NULL, "%s admits no workload to %s; %s",
+                 policy_label_on(s->remote->shelf, secret->policy->name).text, names.text,
+                 survey_secrets_advise_workload(s, &secret->envelope->envelope).text);
     s->unadmitted_count += count;
 }
 

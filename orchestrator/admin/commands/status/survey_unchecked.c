@@ -6,6 +6,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -37,9 +38,9 @@ static int try_workload(void *search, const struct device *d)
                               .subject = d->id,
                               .cause = k->policy->name};
     findings_add_with(k->survey, f,
-                      "%s passes policy %s without evidence, so a copy of its key file does too. %s there, and give "
+                      "%s passes %s without evidence, so a copy of its key file does too. %s there, and give "
                       "its line to `enfilade add --workloads %s --for %s`",
-                      d->id, k->policy->name,
+                      d->id, policy_label(k->in_force, k->policy->name).text,
                       has_tpm ? "To have its TPM checked, run `enfilade enroll INVITATION`"
                               : "If it has a TPM, run `enfilade enroll INVITATION --tcti device:/dev/tpmrm0`",
                       d->id, prefix_policies_target(k->in_force, k->policy).text);
@@ -56,8 +57,8 @@ static void find_in_policy(struct survey *s, const struct prefix_policies *in_fo
     struct search k = {s, in_force, policy, entries, 0};
     (void)!devices_each(s->network.inventory, try_workload, &k, NULL);
     if (k.count > NAMED_MAX)
-        findings_add(s, FINDING_WORKLOAD_WITHOUT_EVIDENCE, NULL, "%zu more workloads pass policy %s without evidence",
-                     k.count - NAMED_MAX, policy->name);
+        findings_add(s, FINDING_WORKLOAD_WITHOUT_EVIDENCE, NULL, "%zu more workloads pass %s without evidence",
+                     k.count - NAMED_MAX, policy_label(in_force, policy->name).text);
 }
 
 void survey_unchecked_find(struct survey *s)
