@@ -10,6 +10,7 @@
 #include "common/factors/evidence_admits.h"
 #include "common/factors/leaves.h"
 #include "common/factors/requester.h"
+#include <stdio.h>
 #include <string.h>
 
 /* ---- reading */
@@ -108,6 +109,25 @@ struct own_secrets_caller own_secrets_caller(const struct own_secrets_terms *t, 
     return caller;
 }
 
+/* If the pattern matches any caller, it matches one whose name is a part of the pattern, with a letter for the star. */
+bool own_secrets_has_caller_among(const struct own_secrets_terms *t, const char *pattern)
+{
+    const struct token_rule rule = {.patterns = {&pattern, 1}};
+    for (const char *part = pattern; *part != '\0'; part++) {
+        char name[NAME_MAX_LEN + 1] = "", secret[2 * OWN_SECRETS_TEXT_MAX];
+        for (size_t i = 0; i < NAME_MAX_LEN && part[i] != '\0'; i++) {
+            name[i] = part[i];
+            if (name[i] == '*')
+                name[i] = 'a';
+
+            (void)snprintf(secret, sizeof(secret), "%s%s/a", t->prefix, name);
+            if (name_ok(bytes_str(name)) && token_rule_accepts(&rule, own_secrets_caller(t, secret).text))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* One token must both meet the factor and have the subject. Otherwise a caller could take the subject from another
  * issuer that the stage trusts. */
 static bool has_token(const struct reference *token, const char *subject, const struct appraise_facts *facts)
@@ -189,8 +209,9 @@ static enum admitted admits_subject(const struct own_secrets_terms *t, const cha
 static enum admitted admits(const void *terms, const struct requester_facts *facts)
 {
     const struct own_secrets_terms *t = terms;
+    const bool has_subject = t->token != NULL && evidence_admits_issuer(t->token, &facts->who);
     if (facts->secret_name == NULL)
-        return ADMITTED_YES;
+        return !has_subject || own_secrets_has_caller_among(t, facts->who.subject) ? ADMITTED_YES : ADMITTED_NO;
 
     const struct own_secrets_caller only = own_secrets_caller(t, facts->secret_name);
     if (only.text[0] == '\0')

@@ -27,6 +27,8 @@ const struct own_secrets_terms *own_secrets_in(const struct factor *tree);
 struct explanation own_secrets_places(const struct factor *tree, const char *rest);
 /* Returns the only caller that may open a secret with this valid name. Its text is "" if there is none. */
 struct own_secrets_caller own_secrets_caller(const struct own_secrets_terms *t, const char *secret_name);
+/* Returns whether this subject, or one that this pattern matches, is the caller of some secret. */
+bool own_secrets_has_caller_among(const struct own_secrets_terms *t, const char *pattern);
 /* Sets `token` in each factor of a tree that has just been read. Returns ERR_FORMAT unless a factor with a subject is
  * in an `all` beside exactly one token. */
 MUST_CHECK int own_secrets_find_tokens(struct reader *r, const struct factor *tree);

@@ -190,30 +190,11 @@ static bool is_not_a_ca(const struct factor *leaf, const void *)
     return leaf->type != &device_ca_factor;
 }
 
-/* If the pattern admits any caller, it admits one whose name is a part of the pattern, with a letter for the star. */
-static bool admits_caller(const struct own_secrets_terms *own, const char *pattern)
-{
-    for (const char *part = pattern; *part != '\0'; part++) {
-        char name[NAME_MAX_LEN + 1] = "", secret[2 * OWN_SECRETS_TEXT_MAX];
-        for (size_t i = 0; i < NAME_MAX_LEN && part[i] != '\0'; i++) {
-            name[i] = part[i];
-            if (name[i] == '*')
-                name[i] = 'a';
-
-            (void)snprintf(secret, sizeof(secret), "%s%s/a", own->prefix, name);
-            if (name_ok(bytes_str(name)) &&
-                token_rule_accepts(own->token->token->at, own_secrets_caller(own, secret).text))
-                return true;
-        }
-    }
-    return false;
-}
-
 static void report_own_subject(const struct own_secrets_terms *own, struct diagnostics *r)
 {
     const struct token_texts *patterns = &own->token->token->at[0].patterns;
     for (size_t i = 0; i < patterns->count; i++)
-        if (admits_caller(own, patterns->at[i]))
+        if (own_secrets_has_caller_among(own, patterns->at[i]))
             return;
     diagnostics_warn(r, TOPIC_FACTORS, "own-subject", own->subject,
                      "no caller can meet own_secrets: its subject %s, with a name for the *, matches none of the "
