@@ -1,5 +1,6 @@
 /* requester: asks each leaf twice, with the requester's own evidence and with any, and combines the answers. */
 #include "common/factors/requester.h"
+#include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include <stdarg.h>
@@ -69,6 +70,13 @@ static struct outcome tally_outcome(const struct tally *t, size_t need)
     return result;
 }
 
+/* An `any` with names is a list of readers. A workload that it leaves out is not meant by the token beside them. */
+static bool lists_only_others(const struct factor *f, struct outcome result, const struct requester *who)
+{
+    const bool needs_more = result.is_possible && result.own == ADMITTED_NO && !result.is_personal;
+    return needs_more && who->device != NULL && f->kind == FACTOR_ANY && factors_have_type(f, &device_name_factor);
+}
+
 /* Most alternatives begin with other workloads' names, so a branch ends as soon as it cannot be met. */
 static struct outcome try_tree(const struct factor *f, const struct requester_facts *facts)
 {
@@ -79,7 +87,9 @@ static struct outcome try_tree(const struct factor *f, const struct requester_fa
     struct tally t = {};
     for (size_t i = 0; i < f->child_count && t.possible_count + (f->child_count - i) >= need; i++)
         tally_add(&t, try_tree(&f->children[i], facts));
-    return tally_outcome(&t, need);
+
+    const struct outcome result = tally_outcome(&t, need);
+    return lists_only_others(f, result, &facts->who) ? (struct outcome){} : result;
 }
 
 enum admitted requester_meets(const struct factor *const *trees, size_t count, const struct requester_facts *facts)

@@ -154,6 +154,8 @@ static void own_secrets_have_one_reader(void **)
     CHECK("", ERR_NOT_FOUND, .first = OWN, .secret = "shop/web-3/key");
     CHECK("", ERR_REVOKED, .first = OWN, .secret = "shop/web-2/key", .revoked = "web-2");
     CHECK("", ERR_POLICY, .first = OWN, .secret = "shop/db");
+    CHECK("on-enrolled:a ", ERR_NOT_FOUND, .first = ALL(ANY(TOKEN("a") AND NAME("web-1")) AND OWN),
+          .secret = "shop/web-2/key");
     CHECK("web-1 ", 0, .first = ANY(OWN AND NAME("web-1")), .secret = "shop/db");
     CHECK("guest:sa:* ", 0, .first = ALL(TOKEN("job, \"sa:*\"") AND OWN_ACCOUNT));
     CHECK("guest:sa:api ", 0, .first = ALL(TOKEN("\"sa:*\"") AND OWN_ACCOUNT), .secret = "shop/api/key");

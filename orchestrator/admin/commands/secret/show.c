@@ -152,16 +152,33 @@ static void write_refusal(void *out, const struct requester *who, enum admitted)
         buf_printf(out, "%s.\n", access_subjects_explain_refusal(who).text);
 }
 
+struct enrolled {
+    const struct admission_question *question;
+    struct access_names alone, with_token;
+};
+
+static void add_enrolled(void *enrolled, const struct requester *who, enum admitted)
+{
+    struct enrolled *e = enrolled;
+    access_names_add(access_workloads_needs_token(e->question, who->device) ? &e->with_token : &e->alone,
+                     who->device->id);
+}
+
 static void write_workloads(const struct showing *s, struct buf *out)
 {
     const struct admission_question q = question_of(s);
-    struct access_names names = {.count = 0};
-    const bool is_complete = access_workloads_each(s->access.network, q.policy, q.envelope, access_names_add, &names);
+    struct enrolled e = {.question = &q};
+    const bool is_complete = readers_each_workload(&q, s->access.network->inventory, add_enrolled, &e);
 
     buf_printf(out, "Workloads that can open it, if they meet the conditions of %s\n",
                policy_label_on(s->survey->remote->shelf, q.policy->name).text);
-    if (names.count > 0 || !readers_include_unenrolled(&q))
-        buf_printf(out, "  %s\n", names.count > 0 ? access_names_describe(&names).text : "No enrolled workload");
+    if (e.alone.count > 0)
+        buf_printf(out, "  %s\n", access_names_describe(&e.alone).text);
+    if (e.with_token.count > 0)
+        buf_printf(out, "  %s, but only with a token that the policy accepts\n",
+                   access_names_describe(&e.with_token).text);
+    if (e.alone.count + e.with_token.count == 0 && !readers_include_unenrolled(&q))
+        buf_str(out, "  No enrolled workload\n");
     buf_str(out, is_complete ? "" : "  This machine lacks a part of the inventory, so workloads may be missing.\n");
     readers_each_other(&q, write_other_reader, out);
     write_builds(s, out);
