@@ -23,6 +23,7 @@ target_sources(enf_admin PRIVATE
   describe_prefixes.c
   describe_published.c
   describe_quotas.c
+  describe_readers.c
   describe_root.c
   describe_short.c
   describe_signers.c
