@@ -2,6 +2,7 @@
 #include "common/factors/device.h"
 #include "orchestrator/admin/analysis/diff_conditions.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
+#include "orchestrator/admin/analysis/pcr_changes.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -153,10 +154,11 @@ static void test_the_signers_are_told_of_a_replacement(void **state)
     struct document *now = parse();
     struct conditions changed;
     assert_int_equal(diff_conditions(was, now, &changed, &(struct err){0}), 0);
-    assert_non_null(
-        strstr(buf_cstr(&changed.lines), "web-7 and 492 more are refused if they boot with the removed values"));
-    assert_non_null(strstr(buf_cstr(&changed.lines), "PCR 7 has a new value"));
-    assert_true(changed.has_new_pcr_values);
+    char *lines = json_dumps(changed.lines, 0);
+    assert_non_null(strstr(lines, "web-7 and 492 more are refused if they boot with the removed values"));
+    assert_non_null(strstr(lines, "PCR 7 has a new value"));
+    assert_true(pcr_changes_has_new_values(&was->policy, &now->policy));
+    free(lines);
     diff_conditions_done(&changed);
     document_unref(was);
     document_unref(now);

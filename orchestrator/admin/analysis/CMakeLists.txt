@@ -13,6 +13,7 @@ target_sources(enf_admin PRIVATE
   diff.c
   diff_conditions.c
   diff_envelopes.c
+  diff_groups.c
   diff_rules.c
   lint.c
   lint_evidence.c
@@ -28,6 +29,8 @@ target_sources(enf_admin PRIVATE
   members.c
   members_tolerance.c
   pcr_alternatives.c
+  pcr_changes.c
+  pcr_entries.c
   pcr_factors.c
   policy_approvers.c
   policy_body.c

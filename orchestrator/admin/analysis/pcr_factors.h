@@ -1,10 +1,11 @@
-/* pcr_factors: finds the factors that pin PCRs in a stage's JSON tree, and says what their values mean to a signer. */
+/* pcr_factors: finds the factors that pin PCRs in a stage's JSON tree, for the code that edits a draft. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_PCR_FACTORS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_PCR_FACTORS_H
 
 #include "common/factors/factor.h"
 #include <jansson.h>
 
+#define PCR_COUNT 24u
 #define PCR_KEY_MAX 32 /* such as "pcrs_sha384.11" */
 #define PCR_BIT(index) (UINT32_C(1) << (index))
 /* The head of a `for` loop in which the iterator i visits the members of a JSON object. */
@@ -46,9 +47,5 @@ bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *val
  * between the two forms, and leave any other stage as it is. They return false if memory runs out. */
 bool pcr_factors_split_list(json_t *stage);
 bool pcr_factors_join_lists(json_t *stage);
-
-/* Says what follows from the PCR values that the stage `now` admits and `was` did not. `was` may be NULL. Returns
- * true if a workload gets a new value. */
-bool pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg);
 
 #endif

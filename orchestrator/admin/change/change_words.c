@@ -43,9 +43,9 @@ void change_words_done(struct change_words *w)
     w->grants = NULL;
 }
 
-enum words_section change_words_typed(const struct change_words *w)
+enum words_section change_words_typed(const struct change_words *)
 {
-    return w->is_short ? WORDS_ACCESS : WORDS_WEAKER;
+    return WORDS_WEAKER;
 }
 
 enum words_section change_words_stronger(const struct change_words *w)

@@ -39,7 +39,10 @@ struct change_words {
     bool gives_access;                 /* to a person, a node or a workload */
     bool omits_secrets;                /* the text has no such section, unless that has a line */
     bool has_many_removals;            /* or only moves to hardware keys. A brief description counts what they keep */
-    bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
+    bool is_published;                 /* for the audit, which describes what has happened */
+    /* For describe_short.h. describe_change clears it if the signer must read a whole policy. No line of WORDS_WEAKER
+     * depends on it, so that the command that a signer has typed and `change list` agree. */
+    bool is_short;
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
     bool is_grouped; /* a brief description for a signer, which has one sentence for all that have the same cause */
 };
@@ -49,9 +52,7 @@ void change_words_done(struct change_words *w);
 /* Adds one line, and escapes everything in it but printable ASCII. A failure makes the output fail later. */
 void change_words_add(struct change_words *w, enum words_section section, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Returns the section for what follows directly from an addition or removal. That is no surprise to a signer who has
- * typed it. */
-enum words_section change_words_typed(const struct change_words *w);
+enum words_section change_words_typed(const struct change_words *w); /* the same whoever has typed the change */
 /* Returns the section for a gain in safety that the JSON has always listed under `access`. */
 enum words_section change_words_stronger(const struct change_words *w);
 void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy);

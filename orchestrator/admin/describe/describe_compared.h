@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_DESCRIBE_COMPARED_H
 
 #include "orchestrator/admin/analysis/access.h"
+#include "orchestrator/admin/analysis/pcr_entries.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/describe/describe.h"
@@ -59,11 +60,11 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
 /* Returns the name of another policy in force that has the same PCR values for this workload, or NULL. */
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload);
 
-/* Returns policy_entries_list for that side. The result is borrowed. */
+/* Returns pcr_entries_names for that side. The result is borrowed. */
 static inline json_t *compared_entries(struct compared_policy *p, enum side side)
 {
     if (p->entries[side] == NULL)
-        p->entries[side] = policy_entries_list(p->version[side]);
+        p->entries[side] = pcr_entries_names(p->version[side]);
     return p->entries[side];
 }
 

@@ -4,40 +4,42 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
-#include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_compared.h"
-#include "orchestrator/client/empty_stage.h"
 #include <string.h>
+
+static bool is_named(struct compared_policy *p, enum side side, const char *workload)
+{
+    return json_object_get(compared_entries(p, side), workload) != NULL;
+}
 
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload)
 {
-    for (struct compared_policy *other = k->policies; other < k->policies + k->policy_count; other++) {
-        const struct document *source = other->version[BEFORE];
-        if (other == p || source == NULL || !bytes_contain(source->text, workload))
+    struct pcr_entries ours, theirs;
+    pcr_entries_of(is_named(p, AFTER, workload) ? p->version[AFTER] : NULL, workload, &ours);
+    for (struct compared_policy *other = k->policies; ours.count > 0 && other < k->policies + k->policy_count;
+         other++) {
+        if (other == p || !is_named(other, BEFORE, workload))
             continue;
 
-        const json_t *theirs = json_object_get(compared_entries(other, BEFORE), workload);
-        const json_t *ours = json_object_get(compared_entries(p, AFTER), workload);
-        if (json_array_size(ours) > 0 && policy_entries_have_same_pcrs(ours, theirs))
-            return source->name;
+        pcr_entries_of(other->version[BEFORE], workload, &theirs);
+        if (pcr_entries_include(&ours, &theirs) && pcr_entries_include(&theirs, &ours))
+            return other->version[BEFORE]->name;
     }
     return NULL;
 }
 
-/* Does the policy check a TPM for some workload, and for each of them a PCR that `listed` lacks? */
-static bool demands_more(json_t *entries, uint32_t listed)
+/* Does the policy check a TPM for some workload, and for each of them a PCR that `values` lacks? */
+static bool demands_more(const struct document *policy, const struct reference *values)
 {
-    bool checks_tpm = false;
-    for (EACH_MEMBER(i, entries))
-        for (size_t n = 0; n < json_array_size(json_object_iter_value(i)); n++) {
-            if ((pcr_factors_listed(json_array_get(json_object_iter_value(i), n)) & ~listed) == 0)
-                return false;
-            checks_tpm = true;
-        }
-    return checks_tpm;
+    struct pcr_entries all;
+    pcr_entries_of(policy, NULL, &all);
+    for (size_t i = 0; i < all.count; i++)
+        if ((pcr_entries_listed(all.at[i]) & ~pcr_entries_listed(values)) == 0)
+            return false;
+    return all.count > 0;
 }
 
 static bool needs_evidence(const struct document *policy, const char *workload)
@@ -48,118 +50,117 @@ static bool needs_evidence(const struct document *policy, const char *workload)
 }
 
 /* The policy has checked TPMs so far, or checks those of others, or the workload has a TPM or a chip to be checked, or
- * a first policy admits it as it enrols. */
+ * a first policy admits it as it enrols. The audit has no inventory that could rule it out. */
 static bool could_be_checked(const struct compared *k, struct compared_policy *p, const char *workload)
 {
     struct device d;
     const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
     if (precheck_asks_evidence(after, NULL) || (before != NULL && precheck_asks_evidence(before, NULL)))
         return true;
+    if (k->network[BEFORE].inventory == NULL)
+        return true;
     if (devices_by_id(k->network[BEFORE].inventory, bytes_str(workload), &d, NULL) == 0)
         return !bytes_is_zero(BYTES_OF(d.ak_hash)) || d.chip_id_len > 0;
     return before == NULL && devices_by_id(k->network[AFTER].inventory, bytes_str(workload), &d, NULL) == 0;
 }
 
-static bool has_new_values(const json_t *was, const json_t *is)
-{
-    return !policy_body_list_includes(was, is) || (json_is_null(is) && !json_is_null(was));
-}
-
-/* A stricter entry may also have another value for a PCR that was checked before. */
-static bool only_narrows(struct compared_policy *p, const char *workload, const json_t *was, const json_t *is)
-{
-    for (size_t i = 0; i < json_array_size(is); i++) {
-        bool was_accepted = !needs_evidence(p->version[BEFORE], workload);
-        for (size_t n = 0; n < json_array_size(was); n++)
-            was_accepted |= pcr_factors_changed(json_array_get(was, n), json_array_get(is, i)) == 0;
-        if (!was_accepted)
-            return false;
-    }
-    return describe_stricter_applies(p, workload);
-}
-
 struct findings {
     struct access_names unchecked, checked_less;
-    json_t *copied; /* the workloads whose values come from another policy, in groups that get one sentence each */
-    bool has_enrolled_values, has_further_values; /* the latter for a workload that the policy named before */
+    json_t
+        *copied; /* {GROUP: [SOURCE, {WORKLOAD: true}]}: those with values from another policy, for one sentence each */
+    bool has_enrolled_values;
 };
+
+static void note_source(const char *source, const char *workload, struct findings *found, struct change_words *w)
+{
+    const struct description group = printed_text("%s %s", source, w->is_grouped ? "" : workload);
+    if (json_object_get(found->copied, group.text) == NULL)
+        (void)json_object_set_new(found->copied, group.text, json_pack("[s{}]", source));
+
+    json_t *workloads = json_array_get(json_object_get(found->copied, group.text), 1);
+    w->lines[WORDS_ACCESS].failed |= json_object_set(workloads, workload, json_true()) != 0;
+}
 
 static void compare_entry(const struct compared *k, struct compared_policy *p, const char *workload,
                           struct findings *found, struct change_words *w)
 {
-    const json_t *was = json_object_get(compared_entries(p, BEFORE), workload);
-    const json_t *is = json_object_get(compared_entries(p, AFTER), workload);
-    if (was != NULL && !w->is_short) /* each changed condition has its own line */
-        return;
-
     const struct document *status = k->network[AFTER].status;
     if (revoked_check_device(status, bytes_str(workload), NULL) == ERR_REVOKED) /* a lift describes what it gains */
         return;
 
-    const bool was_unchecked = was != NULL && !needs_evidence(p->version[BEFORE], workload);
+    const bool was_named = is_named(p, BEFORE, workload);
+    const bool was_unchecked = was_named && !needs_evidence(p->version[BEFORE], workload);
     if (!was_unchecked && !needs_evidence(p->version[AFTER], workload) && could_be_checked(k, p, workload))
         access_names_add(&found->unchecked, workload);
-    if (!has_new_values(was, is))
+
+    struct pcr_entries was, is;
+    pcr_entries_of(was_named ? p->version[BEFORE] : NULL, workload, &was);
+    pcr_entries_of(p->version[AFTER], workload, &is);
+    if (pcr_entries_include(&was, &is))
         return;
 
-    const uint32_t listed = pcr_factors_listed(json_array_get(is, json_array_size(is) - 1));
-    if (json_array_size(is) > 0 && demands_more(compared_entries(p, BEFORE), listed))
+    /* For a workload that had values, the changed conditions say which PCRs are no longer checked. */
+    if (was.count == 0 && demands_more(p->version[BEFORE], is.at[is.count - 1]))
         access_names_add(&found->checked_less, workload);
+    if (was_named && !w->is_short)
+        return;
 
     const char *source = describe_evidence_source(k, p, workload);
-    const bool is_further = was != NULL && !only_narrows(p, workload, was, is);
     found->has_enrolled_values |= source == NULL;
-    found->has_further_values |= source == NULL && is_further;
-    if (source == NULL)
-        return;
-
-    const struct description key = printed_text("%s %d %s", source, is_further, w->is_grouped ? "" : workload);
-    json_auto_t *part =
-        json_pack("{s{sssbs{sb}}}", key.text, "source", source, "is_further", is_further, "workloads", workload, true);
-    w->lines[WORDS_ACCESS].failed |= json_object_update_recursive(found->copied, part) != 0;
+    if (source != NULL)
+        note_source(source, workload, found, w);
 }
 
-static void describe_copied(const char *policy, const json_t *group, struct change_words *w)
+/* The audit lists no workloads, so it could otherwise not tell whom this concerns. */
+static void find_unchecked_patterns(const struct compared_policy *p, struct access_names *to)
 {
-    json_t *workloads = json_object_get(group, "workloads");
+    const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
+    json_auto_t *patterns = json_object();
+    for (size_t i = 0; before != NULL && i < before->policy.stage_count; i++)
+        pcr_entries_add_patterns(&before->policy.stages[i].factors, patterns);
+
+    for (EACH_MEMBER(i, patterns)) {
+        const char *pattern = json_object_iter_key(i);
+        if (strchr(pattern, '*') != NULL && needs_evidence(before, pattern) && !needs_evidence(after, pattern))
+            access_names_add(to, pattern);
+    }
+}
+
+static void describe_copied(const struct compared *k, const char *policy, const json_t *group, struct change_words *w)
+{
+    json_t *workloads = json_array_get(group, 1);
     json_auto_t *names = change_words_list(workloads, " and ");
-    const bool is_one = json_object_size(workloads) == 1;
 
     w->lines[WORDS_ACCESS].failed |= names == NULL;
-    change_words_add(w, json_is_true(json_object_get(group, "is_further")) ? WORDS_WEAKER : WORDS_ACCESS,
-                     "Policy %s accepts %s with the PCR values that policy %s has for %s.", policy,
-                     names != NULL ? json_string_value(names) : "", json_string_value(json_object_get(group, "source")),
-                     is_one ? "it" : "them");
+    change_words_add(w, WORDS_ACCESS, "%s accepts %s with the PCR values that %s has for %s.", policy,
+                     names != NULL ? json_string_value(names) : "",
+                     policy_label(&k->in_force[BEFORE], json_string_value(json_array_get(group, 0))).text,
+                     json_object_size(workloads) == 1 ? "it" : "them");
 }
 
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)
 {
     json_auto_t *copied = json_object();
     struct findings found = {.copied = copied};
-    json_t *entries = compared_entries(p, AFTER);
-    for (EACH_MEMBER(i, entries)) {
-        const char *name = json_object_iter_key(i);
-        const bool is_old =
-            json_equal(json_object_get(compared_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
-        if (!is_old && !policy_entries_is_placeholder(name))
-            compare_entry(k, p, name, &found, w);
-    }
+    for (EACH_MEMBER(i, compared_entries(p, AFTER)))
+        compare_entry(k, p, json_object_iter_key(i), &found, w);
+    find_unchecked_patterns(p, &found.unchecked);
 
-    const char *policy = p->version[AFTER]->name;
+    const struct description policy = policy_label_capital(&k->in_force[AFTER], p->version[AFTER]->name);
     for (EACH_MEMBER(i, copied))
-        describe_copied(policy, json_object_iter_value(i), w);
+        describe_copied(k, policy.text, json_object_iter_value(i), w);
     p->has_named_unchecked = found.unchecked.count > 0;
     if (found.unchecked.count > 0)
         change_words_add(w, WORDS_WEAKER,
-                         "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "
-                         "key file is enough.",
-                         policy, access_names_describe(&found.unchecked).text);
+                         "%s admits %s without checking a TPM or other evidence, so a copy of the workload's key file "
+                         "is enough.",
+                         policy.text, access_names_describe(&found.unchecked).text);
     if (found.checked_less.count > 0)
-        change_words_add(w, WORDS_WEAKER, "Policy %s checks fewer PCRs of %s than of its other workloads.", policy,
+        change_words_add(w, WORDS_WEAKER, "%s checks fewer PCRs of %s than of its other workloads.", policy.text,
                          access_names_describe(&found.checked_less).text);
     if (found.has_enrolled_values && w->is_short && p->version[BEFORE] != NULL)
-        change_words_add(w, found.has_further_values ? WORDS_WEAKER : WORDS_ACCESS,
-                         "Policy %s accepts the PCR values that each named workload has enrolled with, under that "
-                         "workload's name.",
-                         policy);
+        change_words_add(w, WORDS_ACCESS,
+                         "%s accepts the PCR values that each named workload has enrolled with, under that workload's "
+                         "name.",
+                         policy.text);
 }

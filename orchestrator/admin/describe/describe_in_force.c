@@ -9,7 +9,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/describe/describe_published.h"
+#include "orchestrator/admin/describe/describe_policy.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 
 struct listing {
@@ -220,7 +220,7 @@ static int list_policies(struct listing *k, struct err *err)
         const struct status_entry *e = &k->status->documents[i];
         const struct document *policy = describe_find_policy(k->request->base, k->request->live, e);
         if (policy != NULL && k->request->is_full)
-            TRY(describe_published_in_full(policy, "it is in force", &k->words, err));
+            TRY(describe_policy_in_full(policy, "it is in force", &k->words, err));
         else if (e->type == DOCUMENT_POLICY && !has_signed(k->reader, policy))
             access_names_add(&names, e->name);
     }

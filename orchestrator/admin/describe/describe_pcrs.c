@@ -7,10 +7,8 @@
 #include "common/base/prefix.h"
 #include "common/base/value_text.h"
 #include "common/documents/devices.h"
-#include "orchestrator/admin/analysis/diff_conditions.h"
+#include "orchestrator/admin/analysis/pcr_changes.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
-#include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_devices.h"
@@ -101,9 +99,7 @@ static void describe_refusal(void *listing, const struct msg_explain *x)
 void describe_pcrs_refusals(const struct document *before, const struct document *after, struct remote *r,
                             struct change_words *w)
 {
-    CLEANUP(diff_conditions_done) struct conditions differences;
-    (void)!diff_conditions(before, after, &differences, &(struct err){0});
-    if (!differences.has_new_pcr_values)
+    if (!pcr_changes_has_new_values(&before->policy, &after->policy))
         return;
 
     json_auto_t *shown = json_object();
@@ -121,16 +117,18 @@ void describe_pcrs_refusals(const struct document *before, const struct document
  * values is no update. */
 static void find_new_values(const struct compared *k, struct compared_policy *p, json_t *newest)
 {
-    json_auto_t *before = policy_entries_list(p->version[BEFORE]), *after = policy_entries_list(p->version[AFTER]);
-    for (EACH_MEMBER(i, after)) {
+    for (EACH_MEMBER(i, compared_entries(p, AFTER))) {
         const char *name = json_object_iter_key(i);
-        const json_t *was = json_object_get(before, name), *is = json_object_iter_value(i);
-        if (was == NULL && describe_evidence_source(k, p, name) != NULL)
+        const bool was_named = json_object_get(compared_entries(p, BEFORE), name) != NULL;
+        if (!was_named && describe_evidence_source(k, p, name) != NULL)
             continue;
 
-        for (size_t n = 0; n < json_array_size(is); n++)
-            if (!policy_body_list_has(was, json_array_get(is, n)))
-                (void)json_object_set_new(newest, name, pcr_factors_values(json_array_get(is, n)));
+        struct pcr_entries was, is;
+        pcr_entries_of(p->version[BEFORE], name, &was);
+        pcr_entries_of(p->version[AFTER], name, &is);
+        for (size_t n = 0; n < is.count; n++)
+            if (!pcr_entries_has(&was, is.at[n]))
+                (void)json_object_set_new(newest, name, pcr_entries_values(is.at[n]));
     }
 }
 

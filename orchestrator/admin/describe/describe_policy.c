@@ -1,19 +1,22 @@
 /* describe_policy: reports what the next version of a policy allows, and which of its conditions and lines differ. */
+#include "orchestrator/admin/describe/describe_policy.h"
 #include "common/admission/tpm_policy.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/policy_owners.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/analysis/diff_conditions.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_first.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/describe/describe_published.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,7 +116,7 @@ static void add_whole(const struct document *policy, const char *reason, struct 
 /* The policy role alone can publish a version. Differences from such a version would hide what it has changed. */
 static const char *reason_to_show_all(const struct change *c, const struct change_document *d)
 {
-    if (c == NULL || mutant("SHOWS_WHOLE_POLICY"))
+    if (mutant("SHOWS_WHOLE_POLICY"))
         return NULL;
 
     const struct status *status = &c->base_status->status;
@@ -133,48 +136,71 @@ static const char *reason_to_show_all(const struct change *c, const struct chang
 }
 
 struct findings {
-    const char *policy;
+    const char *policy; /* its label, to begin a sentence */
     struct change_words *words;
 };
 
 static void add_finding(void *arg, bool is_weaker, struct bytes sentence)
 {
     const struct findings *f = arg;
-    change_words_add(f->words, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "Policy %s: %.*s.", f->policy,
+    change_words_add(f->words, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "%s: %.*s.", f->policy,
                      PRINTF_BYTES(sentence));
 }
 
-/* If anything is weaker, all conditions are listed as that, because one edit can change what another one means. */
-static int add_changed_conditions(const struct change_document *d, struct change_words *w, struct err *err)
+/* If the policy is weaker, so is each line that may admit more, because one edit can change what another one means.
+ * A brief description names the workloads with new entries instead, whose hashes would bury the other lines. */
+static enum words_section section_of(unsigned marks, bool is_weaker, const struct change_words *w)
 {
-    const char *name = d->next->name;
-    CLEANUP(diff_conditions_done) struct conditions changed;
+    if (w->is_brief && (marks & CONDITION_OF_NAMED) != 0)
+        return WORDS_CHANGES;
+    if (w->is_published && (marks & CONDITION_NARROWS) == CONDITION_NARROWS)
+        return WORDS_STRONGER;
+    return is_weaker && (marks & CONDITION_ADMITS_NO_MORE) == 0 ? WORDS_WEAKER : WORDS_CHANGES;
+}
+
+static void describe_new_entries(const char *policy, json_t *named, struct change_words *w)
+{
+    struct access_names names = {.count = 0};
+    for (EACH_MEMBER(i, named))
+        access_names_add(&names, json_object_iter_key(i));
+    if (names.count > 0)
+        change_words_add(w, WORDS_WEAKER, "%s has a new entry for %s.", policy, access_names_describe(&names).text);
+}
+
+static int add_changed_conditions(const struct prefix_policies *labels, const struct change_document *d,
+                                  struct change_words *w, struct err *err)
+{
+    const struct description policy = policy_label_capital(labels, d->next->name);
+    CLEANUP(diff_conditions_done) struct conditions changed = {};
     TRY(diff_conditions(d->before, d->next, &changed, err));
 
     bool is_weaker = true;
-    TRY(diff_each(d->before, d->next, w->is_brief && changed.lines.len > 0, add_finding, &(struct findings){name, w},
-                  &is_weaker, err));
+    TRY(diff_each(d->before, d->next, w->is_brief && json_object_size(changed.lines) > 0, add_finding,
+                  &(struct findings){policy.text, w}, &is_weaker, err));
+    if (is_weaker)
+        describe_new_entries(policy.text, changed.named, w);
 
-    struct bytes line;
-    for (struct cursor c = {buf_view(&changed.lines)}; cursor_line(&c, &line) == 0;)
-        change_words_add(w, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "Policy %s: %.*s", name, PRINTF_BYTES(line));
+    for (EACH_MEMBER(i, changed.lines)) {
+        const char *line = json_object_iter_key(i);
+        const unsigned marks = (unsigned)json_integer_value(json_object_iter_value(i));
+        change_words_add(w, section_of(marks, is_weaker, w), "%s: %s", policy.text, line);
 
-    /* No inventory lists these callers, so describe_access cannot name them. */
-    for (struct cursor c = {buf_view(&changed.caller_lines)}; cursor_line(&c, &line) == 0;)
-        change_words_add(w, WORDS_ACCESS, "The callers that policy %s accepts change: %.*s", name, PRINTF_BYTES(line));
+        /* No inventory lists these callers, and their claims and issuers are no part of a reader's name. */
+        if ((marks & CONDITION_OF_CALLERS) != 0 && !w->is_published)
+            change_words_add(w, WORDS_ACCESS, "The callers that %s accepts change: %s",
+                             policy_label(labels, d->next->name).text, line);
+    }
     return 0;
 }
 
-int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
-                               struct err *err)
+int describe_policy_in_full(const struct document *policy, const char *reason, struct change_words *w, struct err *err)
 {
-    CLEANUP(diff_conditions_done) struct conditions all;
+    CLEANUP(diff_conditions_done) struct conditions all = {};
     TRY(diff_conditions(NULL, policy, &all, err));
 
-    struct bytes line;
     change_words_add(w, WORDS_CHANGES, "Policy %s in full, because %s:", policy->name, reason);
-    for (struct cursor c = {buf_view(&all.lines)}; cursor_line(&c, &line) == 0;)
-        change_words_add(w, WORDS_CHANGES, "  %.*s", PRINTF_BYTES(line));
+    for (EACH_MEMBER(i, all.lines))
+        change_words_add(w, WORDS_CHANGES, "  %s", json_object_iter_key(i));
     return 0;
 }
 
@@ -246,19 +272,40 @@ bool describe_policy_needs_conditions(const struct change *c, const struct chang
     return reason_to_show_all(c, d) != NULL || (is_halted && !bytes_equal(d->before->text, d->next->text));
 }
 
+void describe_policy_open_labels(const struct shelf *shelf, const struct document *policy, struct prefix_policies *ret)
+{
+    prefix_policies_init(ret, shelf, shelf_root(shelf));
+    if (policy_prefix_of(policy).is_claimed)
+        prefix_policies_add(ret, policy, false);
+}
+
+int describe_policy_rules(const struct prefix_policies *labels, const struct change_document *d, struct change_words *w,
+                          struct err *err)
+{
+    describe_lost_checks(d, w);
+    return add_changed_conditions(labels, d, w, err);
+}
+
+void describe_policy_claim(const struct document *before, const struct document *next, struct change_words *w)
+{
+    if (!policy_prefix_is_same(before, next))
+        describe_claim(next, w);
+}
+
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
     const bool is_edited = d->before != NULL && !bytes_equal(d->before->text, d->next->text);
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
-    if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
-        describe_claim(d->next, w);
+    describe_policy_claim(reason == NULL ? d->before : NULL, d->next, w);
+
+    /* The new version has no signatures yet, and anybody could have written its claim. */
+    CLEANUP(prefix_policies_done) struct prefix_policies labels = {};
+    describe_policy_open_labels(c->base, policy_prefix_is_same(d->before, d->next) ? d->before : NULL, &labels);
     if (is_edited)
-        describe_lost_checks(d, w);
-    if (is_edited && !w->is_short)
-        TRY(add_changed_conditions(d, w, err));
+        TRY(describe_policy_rules(&labels, d, w, err));
     if (reason != NULL)
-        TRY(describe_published_in_full(d->next, reason, w, err));
+        TRY(describe_policy_in_full(d->next, reason, w, err));
     if (w->is_brief)
         return 0;
 

@@ -1,13 +1,20 @@
 /* describe_published: uses a change's sentences, except for statuses and teams, which a change describes as edits. */
 #include "orchestrator/admin/describe/describe_published.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_label.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
+#include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/describe/describe_policy.h"
+#include "orchestrator/admin/describe/describe_readers.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 #include <inttypes.h>
@@ -143,6 +150,43 @@ static void compare_teams(const struct document *root, const struct root *other,
     }
 }
 
+/* ---- policies */
+
+/* The nodes keep no earlier inventories or statuses, so the readers are those that the two versions name. */
+static void describe_access_of(const struct prefix_policies *labels, const struct change_document *d,
+                               struct change_words *w)
+{
+    const struct description secrets = printed_text("what %s protects", policy_label(labels, d->next->name).text);
+    const struct readers_versions versions = {.before.policy = d->before != NULL ? &d->before->policy : NULL,
+                                              .after.policy = &d->next->policy,
+                                              .secrets = secrets.text};
+    if (describe_readers(&versions, w) && d->before != NULL)
+        change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+
+    struct compared_policy p = {.version = {d->before, d->next}, .has_new_rules = true};
+    const struct compared both = {.in_force = {*labels, *labels}, .policies = &p, .policy_count = 1};
+    json_auto_t *stricter = json_object();
+    describe_approvers(&both, &p, w);
+    describe_evidence(&both, &p, w);
+    describe_stricter(&both, stricter, w);
+    json_decref(p.entries[BEFORE]);
+    json_decref(p.entries[AFTER]);
+}
+
+static int describe_published_policy(const struct change_document *d, const struct shelf *shelf, struct change_words *w,
+                                     struct err *err)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies labels = {};
+    describe_policy_open_labels(shelf, d->next, &labels);
+    describe_policy_claim(d->before, d->next, w);
+    if (d->before == NULL || !policy_body_is_same(d->before->text, d->next->text))
+        describe_access_of(&labels, d, w);
+
+    if (d->before == NULL)
+        return describe_policy_in_full(d->next, "it is new", w, err);
+    return bytes_equal(d->before->text, d->next->text) ? 0 : describe_policy_rules(&labels, d, w, err);
+}
+
 /* ---- all types */
 
 static void describe_lifetime(uint64_t before_ms, uint64_t next_ms, struct change_words *w)
@@ -152,13 +196,13 @@ static void describe_lifetime(uint64_t before_ms, uint64_t next_ms, struct chang
                          next_ms > before_ms ? "longer" : "shorter");
 }
 
-int describe_published(const struct change_document *d, struct bytes removed, struct remote *r, struct change_words *w,
-                       struct err *err)
+int describe_published(const struct change_document *d, const struct shelf *shelf, struct bytes removed,
+                       struct remote *r, struct change_words *w, struct err *err)
 {
     const struct document *before = d->before, *next = d->next;
-    w->is_brief = true;
+    w->is_brief = w->is_published = true;
     if (next->type == DOCUMENT_POLICY)
-        return describe_policy(NULL, d, w, err);
+        return describe_published_policy(d, shelf, w, err);
     if (before == NULL)
         return err_set(err, ERR_DOCUMENTS, "no earlier version was saved");
 
@@ -174,6 +218,28 @@ int describe_published(const struct change_document *d, struct bytes removed, st
     compare_teams(before, &next->root, "no longer", w);
     compare_teams(next, &before->root, "now", w);
     return 0;
+}
+
+const struct buf *describe_published_join(struct change_words *w)
+{
+    /* The other sections advise those who are about to sign. */
+    static const struct {
+        enum words_section section;
+        const char *label;
+    } printed[] = {{WORDS_ACCESS, ""}, {WORDS_STRONGER, "Stricter: "}, {WORDS_WEAKER, "Weaker: "}, {WORDS_CHANGES, ""}};
+
+    struct buf all = {.max = w->lines[WORDS_CHANGES].max};
+    for (size_t i = 0; i < COUNT_OF(printed); i++) {
+        const struct buf *lines = &w->lines[printed[i].section];
+        struct bytes line;
+        for (struct cursor c = {buf_view(lines)}; cursor_line(&c, &line) == 0;)
+            buf_printf(&all, "%s%.*s\n", printed[i].label, PRINTF_BYTES(line));
+        all.failed |= !buf_ok(lines);
+    }
+
+    buf_done(&w->lines[WORDS_CHANGES]);
+    w->lines[WORDS_CHANGES] = all;
+    return &w->lines[WORDS_CHANGES];
 }
 
 bool describe_published_gap(const struct document *before, uint64_t last, const struct document *next,

@@ -4,8 +4,14 @@
 #include "common/base/prefix.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/restore_floor.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/pcr_entries.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/describe/describe_policy.h"
 #include "orchestrator/admin/describe/describe_published.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include <stdlib.h>
@@ -277,6 +283,26 @@ static void describe_revoked_approvers(const struct history *h, const struct pol
     }
 }
 
+/* The list has no statuses, so a reader could otherwise take an access for current that has ended. */
+static void describe_ended(const struct history *h, const struct document *policy, struct change_words *w)
+{
+    if (h->status == NULL)
+        return;
+    if (prefix_policies_is_halted(h->status, policy->name))
+        change_words_add(w, WORDS_CHANGES,
+                         "Apart from this change, the policy is now halted or removed. The feed says since when.");
+
+    json_auto_t *names = pcr_entries_names(policy);
+    struct access_names revoked = {.count = 0};
+    for (EACH_MEMBER(i, names))
+        if (revoked_check_device(h->status, bytes_str(json_object_iter_key(i)), NULL) == ERR_REVOKED)
+            access_names_add(&revoked, json_object_iter_key(i));
+    if (revoked.count > 0)
+        change_words_add(w, WORDS_CHANGES,
+                         "Apart from this change, %s %s now revoked or removed. The feed says since when.",
+                         access_names_describe(&revoked).text, revoked.count == 1 ? "is" : "are");
+}
+
 static void describe(struct walk_history *c, struct rule_change *row)
 {
     struct document *d = row->document;
@@ -289,9 +315,10 @@ static void describe(struct walk_history *c, struct rule_change *row)
     const char *reason =
         row->is_earlier ? "it is the last version from before the period" : "no earlier version was found";
     if (before != NULL || (d->type == DOCUMENT_POLICY && d->version == 1 && !row->is_earlier))
-        rc = describe_published(&(struct change_document){d, .before = before}, BYTES_NONE, NULL, &w, &why);
+        rc = describe_published(&(struct change_document){d, .before = before}, c->shelf->shelf, BYTES_NONE, NULL, &w,
+                                &why);
     else if (d->type == DOCUMENT_POLICY)
-        rc = describe_published_in_full(d, reason, &w, &why);
+        rc = describe_policy_in_full(d, reason, &w, &why);
     else if (d->version > 1)
         change_words_add(&w, WORDS_CHANGES, "No earlier version was found to compare it with.");
     if (rc != 0)
@@ -301,12 +328,13 @@ static void describe(struct walk_history *c, struct rule_change *row)
     const bool is_next_roster = before != NULL && d->type == DOCUMENT_ROSTER &&
                                 restore_floor_of(before->version) == restore_floor_of(d->version);
     row->is_combined = before != NULL && !is_next_roster && describe_published_gap(before, before->version, d, &w);
-    if (d->type == DOCUMENT_POLICY)
+    if (d->type == DOCUMENT_POLICY) {
         describe_revoked_approvers(&c->history, &d->policy, &w);
+        describe_ended(&c->history, d, &w);
+    }
 
-    struct buf *lines = &w.lines[WORDS_CHANGES];
-    buf_put(lines, buf_view(&w.lines[WORDS_WEAKER]));
-    if (!buf_ok(lines) || !buf_ok(&w.lines[WORDS_WEAKER]))
+    const struct buf *lines = describe_published_join(&w);
+    if (!buf_ok(lines))
         row->sentences = bytes_str("The differences are too many to list.\n");
     else if (lines->len > 0)
         row->sentences = BYTES(alloc_copy(&c->memory, buf_view(lines)), lines->len);

@@ -174,7 +174,7 @@ class Accident(unittest.TestCase):
         net = self.net
         net.new_workload("mail-1")
         read = net.agree("add --team mail/=carol,bob --workloads mail-1 --for mail/")[0]
-        self.assertEqual(section(read, "What becomes weaker"), "  Nothing.", read)
+        self.assertRegex(section(read, "What becomes weaker"), r"^  More workloads can open .*mail/.*\.$")
         self.assertNotIn("\nWarnings\n", read)
 
         for word, hint in (("Shop/", "lower case"), ("/shop/", "begin with a slash"), ("'shop/*'", "no star")):

@@ -158,7 +158,7 @@ class Enrolled(Case):
         net.agree_to_plan("--admit web-1")
 
         read = net.agree("add --team pay/=bob --workloads web-1 --for pay/")
-        self.assertIn("Policy bob accepts web-1 with the PCR values that policy carol has for it.", read[-1])
+        self.assertIn("accepts web-1 with the PCR values that the policy of shop/ has for it.", read[-1])
         self.assertIn("run `enfilade enroll`", section(read[-1], "What to do afterwards"))
         net.put("pay/card", who="bob")
         self.assertIn("enfilade enroll", net.opens("web-1", "pay/card").err)
@@ -239,7 +239,7 @@ class Incidents(Case):
         net.put("mail/smtp")
         net.learn_owners("web-1")
         net.do("c1", "halt policy/mail")
-        self.assertRegex(net.agree("remove web-1 --for mail/")[0], "Policy mail: .*web-1")
+        self.assertRegex(net.agree("remove web-1 --for mail/")[0], "(Policy mail|The policy of mail/): .*web-1")
         self.assert_refused("add --workloads web-1 --for mail/", "policy mail of the names mail/* is halted", "--lift-halt policy/mail")
         self.lift("mail")
         self.assertFalse(net.can_open("web-1", "mail/smtp"))

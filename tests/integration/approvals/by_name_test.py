@@ -56,7 +56,7 @@ class ByName(unittest.TestCase):
                 self.assertIn(cause, adding.run(self.w, "alice", f"add --wait-for-approval {waits}", code=2).err)
 
         seen = adding.agree(self.w, ("alice", "bob", "frank"), "add --wait-for-approval shop/=4h")
-        self.assertRegex(seen[-1], r"becomes weaker\n.* wait up to 4 hours instead of 15 minutes")
+        self.assertRegex(seen[-1], r"becomes weaker\n(.+\n)*.* wait up to 4 hours instead of 15 minutes")
         self.assertRegex((self.export("longer") / "policies/frank.yaml").read_text(), r"within_s: \W?14400")
 
     def step_4_policies_that_were_written_by_hand(self):

@@ -4,7 +4,7 @@ enf_test(audit.pages PYTHON pages_test.py TIMEOUT 900 ENV AUDIT_WALKS=$<IF:$<BOO
 enf_test(audit.answers PYTHON answers_test.py UNSANITIZED TIMEOUT 900)
 enf_test(audit.filters PYTHON filters_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(audit.rules PYTHON rules_test.py TIMEOUT 600 ENV ${SHIFT})
-foreach(name documents inputs secret witness)
+foreach(name documents inputs secret sentences witness)
   enf_test(audit.${name} PYTHON ${name}_test.py TIMEOUT 900)
 endforeach()
 enf_test(audit.old_entries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old_entries UNSANITIZED TIMEOUT 300)

@@ -78,7 +78,8 @@ class Rules(unittest.TestCase):
         self.assertRegex(" ".join(first["changes"]), "in full.*alice")
 
         text = self.report(*period).out
-        self.assertIn(f"This list is complete from {self.times['widened']} to {self.times['later']}. Only the feed has revocations", text)
+        self.assertIn(f"This list is complete from {self.times['widened']} to {self.times['later']} for roots, rosters", text)
+        self.assertIn("Only the feed has revocations", text)
         self.assertRegex(text, r"Z  policy release, version 2, signed by .*bob")
         self.report(*period, "--out", "page.html")
         self.assertRegex((self.w.home(AUDITOR) / "page.html").read_text(), r"<b>policy release, version 2, signed by [^<]*bob")

@@ -83,13 +83,13 @@ class Conditions(Case):
                 pcrs(stage)[1] = {"index": 12, "values": [B]}
             draft["stages"][1]["factors"]["all"].append({"network": {"cidrs": ["10.0.0.0/8"]}})
         self.edit_policy(edit)
-        lines = [f"Policy frank: gate, vault: PCR 4 also admits {A}", f"Policy frank: gate, vault: PCR 7 {wording.NO_LONGER_CHECKED}",
-                 f"Policy frank: gate, vault: PCR 12 is now {B}",
-                 f"Policy frank: gate, vault: PCR 4 {wording.NEW_PCR_VALUE} the boot loader and the kernel.",
-                 f"Policy frank: gate, vault: {wording.SAME_AS_STOLEN}",
-                 'Policy frank: vault: network is added: {"cidrs": ["10.0.0.0/8"]}']
+        narrower = [f"The policy of shop/: gate, vault: PCR 12 is now {B}", "The policy of shop/: vault: network is added: 10.0.0.0/8"]
+        lines = [f"The policy of shop/: gate, vault: PCR 4 also admits {A}", f"The policy of shop/: gate, vault: PCR 7 {wording.NO_LONGER_CHECKED}",
+                 f"The policy of shop/: gate, vault: PCR 4 {wording.NEW_PCR_VALUE} the boot loader and the kernel.",
+                 f"The policy of shop/: gate, vault: {wording.SAME_AS_STOLEN}"]
         brief, full, as_json = self.shown(), self.shown("--full"), self.planned("--dry-run")
         self.assertEqual(section(brief, wording.WEAKER_HEADING), lines)
+        self.assertEqual(section(brief, "What changes")[1:], narrower)
         self.assertEqual(brief.count(A), 1)
 
         of_text = section(full, wording.WEAKER_HEADING), section(full, "The text of policies")
@@ -101,7 +101,7 @@ class Conditions(Case):
     def test_a_stricter_condition_is_not_listed_as_weaker(self):
         self.edit_policy(lambda draft: pcrs(draft["stages"][0]).append({"index": 12, "values": [A]}))
         shown = self.shown()
-        self.assertEqual(section(shown, "What changes")[1:], [f"Policy frank: gate: PCR 12 is now {A}"])
+        self.assertEqual(section(shown, "What changes")[1:], [f"The policy of shop/: gate: PCR 12 is now {A}"])
         self.assertEqual(section(shown, wording.WEAKER_HEADING), ["Nothing."])
 
     def test_warnings_that_the_change_does_not_cause_need_full(self):
@@ -160,9 +160,8 @@ class Conditions(Case):
             return copy.deepcopy(POLICIES[-1]) | yaml.load(policy_edits.STAGES % (text, text), yaml.BaseLoader)
         one, two, three = (f"{{device_name: {{patterns: [{name}]}}}}" for name in ("a", "b", "c"))
         ear = f"{{evidence: {{format: ear, keys: [{policy_edits.SPKI[0]}], policy_ids: [p], submods: [%s]}}}}"
-        cases = ((one, f"{{any: [{one}, {two}]}}", 'alternative 2 is added: {"device_name": {"patterns": ["b"]}}'),
-                 (f"{{any: [{one}, {two}, {three}]}}", f"{{any: [{two}, {three}]}}",
-                  'alternative 1 is removed (was {"device_name": {"patterns": ["a"]}})'),
+        cases = ((one, f"{{any: [{one}, {two}]}}", "alternative 2 is added: device_name = b"),
+                 (f"{{any: [{one}, {two}, {three}]}}", f"{{any: [{two}, {three}]}}", "alternative 1 is removed (was device_name = a)"),
                  (f"{{any: [{one}, {two}]}}", f"{{any: [{one}, {two.replace('[b', '[b, c')}]}}", "alternative 2 device_name also admits c"),
                  (ear % "cpu, gpu", ear % '"cpu (was gpu)"', 'submods is now "cpu (was gpu)" (was ["cpu", "gpu"])'))
         read = self.read_edits([(with_factors(was), with_factors(now)) for was, now, _ in cases])
@@ -173,7 +172,26 @@ class Conditions(Case):
         lacking, wider = self.read_edits([(with_factors(both), with_factors(f"{{any: [{both}, {only_4}]}}")),
                                           (with_factors(one), with_factors(one.replace("[a]", "['*']")))])
         self.assertIn("gate, vault: A new alternative does not check PCR 7.", lacking)
-        self.assertEqual(wider, ["gate, vault: device_name also admits *", "gate, vault: device_name no longer lists a"])
+        self.assertCountEqual(wider, ["gate, vault: device_name also admits *", "gate, vault: device_name no longer lists a"])
+
+    def test_another_grouping_gives_no_line(self):
+        a, b, c = ({"device_name": {"patterns": [name]}} for name in "abc")
+        tpm, other = ({"evidence": {"format": "tpm2", "pcrs": [{"index": "7", "values": [value]}]}} for value in (A, B))
+        office = {"network": {"cidrs": ["10.0.0.0/8"]}}
+        one, two = {"all": [a, tpm]}, {"all": [b, other]}
+        listed = {"any": [one, two]}
+        cases = ((one, {"all": [{"any": [one]}, office]}, ["network is added: 10.0.0.0/8"]),
+                 (listed, {"all": [listed, office]}, ["network is added: 10.0.0.0/8"]),
+                 ({"all": [listed, office]}, listed, [f"network {wording.NO_LONGER_CHECKED} (was 10.0.0.0/8)"]),
+                 ({"any": [a, {"any": [b, c]}]}, {"any": [{"all": [c]}, b, a]}, []),
+                 ({"all": [a, tpm, office]}, {"all": [{"any": [one, c]}, office]}, ["conditions 1+2 alternative 2 is added: device_name = c"]),
+                 ({"all": [{"any": [a, b]}, office]}, {"any": [{"all": [{"any": [a, b]}, office]}, c]}, ["alternative 2 is added: device_name = c"]),
+                 (listed, two, [f"alternative 1 is removed (was device_name = a and evidence (format = tpm2; PCR 7 = {A}))"]))
+
+        def with_factors(factors):
+            return POLICIES[-1] | {"stages": [POLICIES[-1]["stages"][0] | {"factors": factors}]}
+        read = self.read_edits([(with_factors(was), with_factors(now)) for was, now, _ in cases])
+        self.assertEqual(read, [[f"gate: {line}" for line in lines] for _, _, lines in cases])
 
     def test_edits_that_admit_different_things_never_read_the_same(self):
         seed = int(os.environ.get("ENFILADE_SEED", "1"))

@@ -34,7 +34,7 @@ class Members(Case):
         value = hashlib.sha256(bytes.fromhex(founded.extended(founded.BOOT[4]) + image)).hexdigest()
         self.edit_policy(lambda draft: [pcr["values"].append(value) for pcr in pcr_4(draft)])
         change = self.planned()
-        self.says(change, "weaker", "Policy frank: stage gate: now admits")
+        self.says(change, "weaker", "The policy of shop/: stage gate: now admits")
         self.assertEqual([line.split()[-1].strip('"') for line in change["policies"] if line[0] in "+-"], [value, value])
         self.assert_signers(change, policy_role=(1, ["grace"]), owner=(1, ["frank"]))
         w.sign("grace")

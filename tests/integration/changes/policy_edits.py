@@ -165,14 +165,25 @@ def random_edit(policy, dice):
     return edited
 
 
+def members(tree, word):
+    """The meanings of the factors that `tree` joins with `all` or `any`, however they are grouped."""
+    for own in ("all", "any"):
+        if own == word and own in tree:
+            return set().union(*(members(item, word) for item in tree[own]))
+        if own in tree and len({meaning(item) for item in tree[own]}) == 1:
+            return members(tree[own][0], word)
+    return {meaning(tree)}
+
+
 def meaning(tree, key=None):
-    """A text that is equal for policies that differ only in the order of a set, a repeated value, or an `all` or `any` of one factor."""
+    """A text that is equal for policies that differ only in the order of a set, a repeated value, or the grouping of factors."""
     if isinstance(tree, str):
         return json.dumps(tree)
     if isinstance(tree, list):
         items = [meaning(item) for item in tree]
         return str(items if key in ORDERED else sorted(items if key == "of" else set(items)))
     for word in ("all", "any"):
-        if len({meaning(item) for item in tree.get(word, ())}) == 1:
-            return meaning(tree[word][0])
+        if tree.get(word):
+            joined = sorted(members(tree, word))
+            return meaning(tree[word][0]) if len({meaning(item) for item in tree[word]}) == 1 else str((word, joined))
     return str(sorted((name, meaning(value, name)) for name, value in tree.items() if value != []))

@@ -21,6 +21,7 @@ from world import TOP, until
 
 TWO = ("alice", "carol")
 KEY = r" \(example\.net/\S+\)"
+POLICY = r"(Policy \S+|The policy of \S+|The old policy \S+ of \S+)"
 SINGULAR = {"Node", "Secret", "version", "serves", "it", "workload", "is"}
 READS_MODE = r"(?:->|\.)(?:is_brief|is_short|is_grouped|has_many_removals)\b"
 
@@ -31,24 +32,22 @@ FORGERIES = (("tag_profile: 2", "tag_profile: 1"), ("# admit-enrolled-keys\n", r
 # The text has these lines of the JSON in other words. Each {N} stands for a group of the line's pattern.
 REWORDED = {
     r"There are none yet, .*": r"Administrators .*: add|administrators .* include",
+    POLICY + r": stage \S+ now admits, for example, .*": r"{0} has a new entry for|{0}: .* is no longer checked|now accepts a key",
+    POLICY + r": stage (\S+): now admits, for example, a workload like (\S+), .*": r"{0}: {1}: .*{2}",
+    POLICY + r": stage (\S+): (\w+) goes from (\d+) to (\d+)\.": r"{0}: {1}: .*{2} is now {4} \(was {3}\)",
     r"More workloads can open (\S+) .*": r"(can now|may) open {0} ",
-    r"Policy (\S+): stage \S+ now admits, for example, .*": r"open \S+ \(policy {0}\)|Policy {0} now accepts a key",
-    r"Policy (\S+): stage (\S+): now admits, for example, a workload like (\S+), .*": r"Policy {0}: {1}: .*{2}",
-    r"Policy (\S+): stage (\S+): (\w+) goes from (\d+) to (\d+)\.": r"Policy {0}: {1}: .*{2} is now {4} \(was {3}\)",
 }
-# `add` and `remove` also leave out a policy's conditions, and say what they mean.
+# `add` and `remove` also leave out the entries of named workloads, and say what they mean.
 REWORDED_IF_TYPED = REWORDED | {
     r"(\S+) \S+ becomes an owner of the names (\S+)\*, .*": r"Owners of {1}\*: add .*\b{0}\b",
-    r"Policy (\S+): .* (web-\d)": r"{1}.* can now open \S+ \(policy {0}\)",
-    r"Policy (\S+): .* new alternative \d: (?:format|PCR \d+) = \w+": r"Policy {0} accepts the PCR values that each named workload has enrolled with",
-    r"Policy (\S+): .*within_s.* 7200\b.*": r"Requests under policy {0} wait up to 2 hours instead of 15 minutes",
-    r"Policy (\S+): approvers people .*example\.net/(\w+)\+.*": r"Policy {0} now accepts a key of {1} ",
+    POLICY + r": .* (web-\d)": r"{0} has a new entry for .*{1}",
+    POLICY + r": .* new alternative \d: (?:format|PCR \d+) = \w+": r"{0} accepts the PCR values that each named workload has enrolled with",
 }
 
 # Only these functions can make the text differ from the JSON. Add a case before you add one.
 SHORTENING = set("""
 add_changed_conditions add_workload change_impact change_repair_describe change_session_show change_signing_say_missing change_words_stronger
-change_words_typed compare compare_entry describe describe_admission describe_auditors describe_change describe_comparison describe_document
+compare compare_entry note_source section_of describe describe_admission describe_auditors describe_change describe_comparison describe_document
 describe_evidence describe_first_roles describe_gains describe_holders describe_kept describe_known_people describe_lint describe_new_hsms
 describe_in_force describe_new_mirrors describe_one describe_people describe_policy describe_published
 describe_reduced describe_removal describe_roles describe_small_network
@@ -185,7 +184,9 @@ class Weakening(unittest.TestCase):
         self.assertIn("It matches what you have typed", later)
         shown = w.on(other, "change", "show", change).out
         self.compare(json.loads(w.on(other, "change", "show", change, "--json").out), first, later, shown)
-        self.assert_listed(other, shown)
+        listed = self.assert_listed(other, shown)
+        for text in (first, later):
+            self.assertEqual(re.sub(KEY, "", "\n".join(section(text, WEAKER_HEADING))), re.sub(KEY, "", listed) or "Nothing.")
 
         if signers:
             signed = w.on(signers[0], "change", "sign", change).out
@@ -301,7 +302,7 @@ class Weakening(unittest.TestCase):
         change = self.waiting("alice")
         listed = self.assert_listed("alice", w.on("alice", "change", "show", change).out)
         w.on("alice", "change", "cancel", change)
-        self.assertRegex(listed, r"(?s)roster role needs 1 of 3 .*Policy carol: .*web-\*")
+        self.assertRegex(listed, r"(?s)roster role needs 1 of 3 .*The old policy carol of shop/: .*web-\*")
 
     def step_5_edited_documents(self):
         """No command drafts these, but anybody can write a change."""

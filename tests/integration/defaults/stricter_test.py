@@ -111,7 +111,7 @@ class Stricter(unittest.TestCase):
         self.assertEqual(self.opens(thief, *names), [False, False, True])
         self.assertEqual(self.opens("soft", *names) + self.opens("web-1", *names), [True] * 6)
         self.assertIn("initramfs", section(read, "Warnings"))
-        self.assertNotIn("Policy", section(read, WEAKER_HEADING))
+        self.assertNotIn("policy", section(read, WEAKER_HEADING).lower())
         self.assert_listed("soft/db", ["soft", "web-1"])
         self.assertEqual(self.without_evidence("soft"), ["warning"])
 

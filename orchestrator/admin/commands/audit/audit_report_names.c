@@ -3,6 +3,7 @@
  *
  * The documents know most names. Only the logs know a guest's subject, a fleet's machine and a secret that was deleted,
  * and the report has read only its own period. So a name that no document knows is looked for in longer periods. */
+#include "common/admission/readers.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -11,7 +12,6 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
-#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/versions/versions_lists.h"
@@ -70,23 +70,26 @@ static bool has_signer(struct walk_history *c, const char *name)
     return false;
 }
 
-static bool is_text(const void *name, const char *, const char *text)
-{
-    return text != NULL && str_equal(text, name);
-}
-
-static void search_policy(void *search, struct document *d)
+static void search_operation(void *search, struct document *d)
 {
     struct search *s = search;
-    if (d->type != DOCUMENT_POLICY || s->is_found || !bytes_contain(d->text, s->name))
-        return;
-
-    json_auto_t *tree = policy_body_tree(d->text);
-    s->is_found = tree != NULL && policy_body_has("", tree, is_text, s->name);
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.operation_count; i++)
+        s->is_found |= str_equal(d->policy.operations[i], s->name);
 }
 
-/* A policy names its operations, and may name a subject that has not opened anything yet. */
-static bool is_in_policy(struct walk_history *c, const char *name)
+static void match_subject(void *search, const struct requester *who, enum admitted)
+{
+    struct search *s = search;
+    s->is_found |= who->subject != NULL && str_equal(who->subject, s->name);
+}
+
+static void search_subject(void *search, struct document *d)
+{
+    if (d->type == DOCUMENT_POLICY)
+        readers_each_other(&(struct admission_question){.policy = &d->policy}, match_subject, search);
+}
+
+static bool is_in_policy(struct walk_history *c, const char *name, void (*search)(void *arg, struct document *d))
 {
     const struct document *status = c->history.status;
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
@@ -94,8 +97,19 @@ static bool is_in_policy(struct walk_history *c, const char *name)
             history_fetch_policy(&c->history, status->status.documents[i].name, BYTES_NONE);
 
     struct search s = {.name = name};
-    history_each_document(&c->history, search_policy, &s);
+    history_each_document(&c->history, search, &s);
     return s.is_found;
+}
+
+static bool has_operation(struct walk_history *c, const char *name)
+{
+    return is_in_policy(c, name, search_operation);
+}
+
+/* A policy may name a subject that has not opened anything yet. */
+static bool has_subject(struct walk_history *c, const char *name)
+{
+    return is_in_policy(c, name, search_subject);
 }
 
 static bool is_named(const char *network, const char *name, const uint8_t *owner, const uint8_t *id)
@@ -244,13 +258,13 @@ int report_check_names(struct walk_history *c, struct err *err)
          "no inventory and no log has the workload",
          "`enfilade device list` shows the names, and a caller that is not enrolled needs --subject"},
         {f->subject,
-         is_in_policy,
+         has_subject,
          {.subject = f->subject},
          "subject",
          "no policy and no log has the subject",
          "`enfilade audit report --subject '*'` shows the subjects, and an enrolled workload needs --workload"},
         {f->operation,
-         is_in_policy,
+         has_operation,
          {.operation = f->operation},
          "operation",
          "no policy and no log has the operation",

@@ -69,8 +69,11 @@ struct description report_rules_extent(const struct walk_history *c)
     const bool is_whole = !c->rules.is_cut && c->rules.unsigned_count == 0 && late_root(c) == NULL && !lacks_log(c);
     const bool lacks_details = c->stats.unknown_change_count > 0 || !may_see_all_names();
     return printed_text(
-        "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
-        "changed, and what a restore has lost.",
+        "This list is %s %s for roots, rosters, inventories and policies%s. Only the feed has revocations, which "
+        "include the removal of a workload; halts, which include the removal of a policy; withdrawals; the lifts of "
+        "all "
+        "these; resets of the clock; issuers' keys; when a policy took effect; what an inventory changed; and what a "
+        "restore has lost.",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
         lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "");
 }

@@ -169,15 +169,15 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
         change_words_add(&w, WORDS_CHANGES, "Other keys have signed this policy than before.");
 
     struct err why = {0};
-    if (describe_published(&(struct change_document){.next = next, .before = before}, buf_view(&c.removed_policies),
+    if (describe_published(&(struct change_document){.next = next, .before = before}, s, buf_view(&c.removed_policies),
                            f->shelf.remote, &w, &why) != 0)
         change_words_add(&w, WORDS_CHANGES, "The feed cannot tell all that has changed: %s.", why.text);
     buf_done(&c.removed_policies);
 
     c.is_combined = !mutant("FOLLOW_MISSED") && describe_published_gap(before, last, next, &w);
-    buf_put(&w.lines[WORDS_CHANGES], buf_view(&w.lines[WORDS_WEAKER]));
-    f->has_output_failed |= !buf_ok(&w.lines[WORDS_CHANGES]) || !buf_ok(&w.lines[WORDS_WEAKER]);
-    follow_print_change(f, &c, buf_view(&w.lines[WORDS_CHANGES]));
+    const struct buf *sentences = describe_published_join(&w);
+    f->has_output_failed |= !buf_ok(sentences);
+    follow_print_change(f, &c, buf_view(sentences));
 }
 
 static int compare(struct follow *f, const struct shelf *s, struct document *next, struct err *err)

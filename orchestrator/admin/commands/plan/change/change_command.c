@@ -260,8 +260,10 @@ static const char show_description[] =
     "Each condition of a policy that differs takes one line with its place and its values in full, as in \"gate, "
     "vault: PCR 7 is no longer checked\". The place weak/gate is the stage gate of the template weak. \"Alternative "
     "2\" is the second factor under `any` or `at_least`, and \"condition 2\" the second under `all`. They are "
-    "counted in the old version, unless they are added. A key that is removed gets its default. If the policy may "
-    "admit more than before, all of its lines are listed as weaker. A new policy is stated whole, as in \"need = 1\".\n"
+    "counted in the old version, unless they are added, and a list within a list of its kind counts as its factors. A "
+    "key that is removed gets its default. If the policy may admit more than before, each line is listed as weaker "
+    "unless it plainly admits no more. For a new entry of named workloads, only the names are listed there. A new "
+    "policy is stated whole, as in \"need = 1\".\n"
     "\n" RECORDS_HELP;
 
 const struct command command_change_show = {
