@@ -63,7 +63,7 @@ static enum admitted try_template(const struct admission_question *q, const stru
 
     struct err unpinned = {};
     if (sharing != NULL && measurement_pin_check_template(sharing, q->policy, t, &unpinned) != 0)
-        return requester_refuse(facts, unpinned.code, "%s", unpinned.text);
+        return requester_facts_refuse(facts, unpinned.code, "%s", unpinned.text);
 
     const struct factor *trees[STAGE_MAX];
     for (size_t i = 0; i < t->stage_count; i++)

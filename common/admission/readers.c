@@ -99,7 +99,7 @@ static void visit_stage(struct listing *l, const struct policy_stage *stage)
         const struct reference *want = leaves[i]->terms;
         if (want->token != NULL)
             visit_subjects(l, leaves, count, i);
-        else if (!fleet_is_reference(want))
+        else if (!fleet_roots_are_marked(want))
             visit_holder(l, leaves[i], NULL);
 
         for (size_t k = 0; fleet_key(leaves[i], k) != NULL; k++)

@@ -4,7 +4,7 @@ target_link_libraries(enf_tpm2_wire PUBLIC enf_crypto)
 
 # enf_evidence: verifies attestation evidence. Each format has its own directory.
 add_library(enf_evidence STATIC build_statement.c build_terms.c pcr_signature.c
-    boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c machine_name.c match.c piece.c reference.c
+    boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c fleet_roots.c machine_name.c match.c piece.c reference.c
     reference_read.c suggest.c
     issuer_keys.c issuer_signers.c token_rules.c
     event_log.c event_log_names.c boot_phases.c pe_image.c uki.c uki_measure.c

@@ -3,7 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <string.h>
 
 struct raw_standing {
@@ -122,7 +122,7 @@ unsigned approvals_count_able(const struct approvals_terms *t, const struct requ
 
     unsigned able = 0;
     for (const struct approver *a = t->set->people; a < t->set->people + t->set->count; a++)
-        able += requester_count_unrevoked(facts, &a->key, 1) > 0 &&
+        able += requester_facts_count_unrevoked(facts, &a->key, 1) > 0 &&
                 (is_any_workload || !approver_is_requester(t->set, a, id));
     return able;
 }
@@ -136,11 +136,12 @@ static enum admitted admits(const void *terms, const struct requester_facts *fac
     struct requester_facts of_anybody = *facts;
     of_anybody.who = *REQUESTER_ANYBODY;
     if (approvals_count_able(t, &of_anybody) < t->count)
-        return requester_refuse(facts, ERR_APPROVALS,
-                                "too many approvers of the set %s are revoked; name others in the policy", t->of);
-    return requester_refuse(facts, ERR_APPROVALS,
-                            "it has too few approvers left for any of its workloads, because nobody approves their own "
-                            "request; add one with `enfilade add --approvers`");
+        return requester_facts_refuse(facts, ERR_APPROVALS,
+                                      "too many approvers of the set %s are revoked; name others in the policy", t->of);
+    return requester_facts_refuse(
+        facts, ERR_APPROVALS,
+        "it has too few approvers left for any of its workloads, because nobody approves their own "
+        "request; add one with `enfilade add --approvers`");
 }
 
 const struct factor_type approvals_factor = {

@@ -2,7 +2,7 @@
 #include "common/factors/device.h"
 #include "common/base/value_text.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <string.h>
 
 static int read_device(struct reader *r, const void *raw, void *)

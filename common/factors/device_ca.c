@@ -2,7 +2,7 @@
 #include "common/base/value_text.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -65,8 +65,9 @@ static enum admitted admits(const void *terms, const struct requester_facts *fac
     const struct device_ca_terms *f = terms;
     for (size_t i = 0; i < f->count; i++)
         if (facts->has_device_ca == NULL || facts->has_device_ca(facts->documents, f->hashes[i]))
-            return requester_if_conditions_hold(facts);
-    return requester_refuse(facts, ERR_DEVICE, "the root lists none of the CAs of its `device_ca`; change the policy");
+            return requester_facts_if_conditions_hold(facts);
+    return requester_facts_refuse(facts, ERR_DEVICE,
+                                  "the root lists none of the CAs of its `device_ca`; change the policy");
 }
 
 const struct factor_type device_ca_factor = {

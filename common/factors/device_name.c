@@ -4,7 +4,7 @@
  * any name there. A SPIFFE id comes from the certificate, so it relies on the device CAs. A pattern has at most one
  * star, so that tools can compare two policies exactly. */
 #include "common/factors/device.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -128,7 +128,8 @@ static struct factor_strength strength_of(const void *terms)
 static enum admitted admits_spiffe(const struct requester_facts *facts)
 {
     if (facts->has_device_ca != NULL && !facts->has_device_ca(facts->documents, NULL))
-        return requester_refuse(facts, ERR_DEVICE, "it asks for a SPIFFE id, and the root lists no device CA; add one");
+        return requester_facts_refuse(facts, ERR_DEVICE,
+                                      "it asks for a SPIFFE id, and the root lists no device CA; add one");
     return facts->who.device == NULL || facts->who.has_any_evidence ? ADMITTED_PERHAPS : ADMITTED_NO;
 }
 

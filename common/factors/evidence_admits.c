@@ -1,10 +1,10 @@
 /* evidence_admits: compares a factor with a row of the inventory, a token's subject, a fleet's key or an image. */
 #include "common/factors/evidence_admits.h"
 #include "common/base/word_list.h"
+#include "common/evidence/fleet_roots.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/reference.h"
 #include "common/evidence/token_rules.h"
-#include "common/factors/fleet.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,15 +21,15 @@ static enum admitted check_signers(const struct reference *want, const struct re
 {
     const struct build_terms *b = want->builds;
     if (b != NULL && b->signer_count > 0 &&
-        requester_count_unrevoked(facts, b->signers, b->signer_count) < b->threshold)
-        return requester_refuse(facts, ERR_EVIDENCE,
-                                "too many signers of the build %s are revoked; name others in the policy", b->name);
+        requester_facts_count_unrevoked(facts, b->signers, b->signer_count) < b->threshold)
+        return requester_facts_refuse(
+            facts, ERR_EVIDENCE, "too many signers of the build %s are revoked; name others in the policy", b->name);
 
     const struct issuer_signers *s = want->issuer;
-    if (s != NULL && requester_count_unrevoked(facts, s->signers, s->count) < s->threshold)
-        return requester_refuse(facts, ERR_EVIDENCE,
-                                "too many signers of the issuer keys %s are revoked; name others in the policy",
-                                s->name);
+    if (s != NULL && requester_facts_count_unrevoked(facts, s->signers, s->count) < s->threshold)
+        return requester_facts_refuse(facts, ERR_EVIDENCE,
+                                      "too many signers of the issuer keys %s are revoked; name others in the policy",
+                                      s->name);
     return ADMITTED_YES;
 }
 
@@ -70,7 +70,7 @@ static enum admitted admits_workload(const struct reference *want, const struct 
     if (!want->known->is_enrolled)
         return d != NULL && d->chip_id_len > 0 && want->known->chips != NULL ? ADMITTED_PERHAPS : ADMITTED_NO;
 
-    return has_tpm && !fleet_is_reference(want) ? compare_pcrs(want, who->pcrs) : ADMITTED_NO;
+    return has_tpm && !fleet_roots_are_marked(want) ? compare_pcrs(want, who->pcrs) : ADMITTED_NO;
 }
 
 /* ---- tokens, fleets and images */
@@ -106,9 +106,9 @@ static enum admitted admits_holder(const struct reference *want, const struct re
     if (own->token != NULL)
         return admits_token(want, who);
     if (who->subject != NULL)
-        return fleet_lists_root(want, who->subject) ? compare_pcrs(want, who->pcrs) : ADMITTED_NO;
+        return fleet_roots_include(want, who->subject) ? compare_pcrs(want, who->pcrs) : ADMITTED_NO;
 
-    if (fleet_is_reference(want))
+    if (fleet_roots_are_marked(want))
         return ADMITTED_NO;
     return want->known->is_enrolled ? compare_pcrs(want, who->pcrs) : ADMITTED_PERHAPS;
 }
@@ -120,7 +120,7 @@ static bool could_also_have(const struct reference *want, const struct requester
 
     /* An image that also needs a token or a fleet's certificate is known by that. */
     if (who->evidence != NULL && who->subject == NULL)
-        return want->token == NULL && !fleet_is_reference(want);
+        return want->token == NULL && !fleet_roots_are_marked(want);
 
     /* An issuer gives a job one subject. A pattern stands for many, some of which the factor may accept. */
     return !evidence_admits_issuer(want, who) || strchr(who->subject, '*') != NULL;
@@ -131,8 +131,8 @@ enum admitted evidence_admits(const void *terms, const struct requester_facts *f
     const struct reference *want = terms;
     const struct requester *who = &facts->who;
     if (want->known == NULL)
-        return requester_refuse(facts, ERR_EVIDENCE, "it asks for evidence of the unknown format %s; change the policy",
-                                want->format);
+        return requester_facts_refuse(facts, ERR_EVIDENCE,
+                                      "it asks for evidence of the unknown format %s; change the policy", want->format);
     if (check_signers(want, facts) == ADMITTED_NO)
         return ADMITTED_NO;
     if (reference_needs_enrolment(want))

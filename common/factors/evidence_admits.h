@@ -2,7 +2,7 @@
 #ifndef ENFILADE_FACTORS_EVIDENCE_ADMITS_H
 #define ENFILADE_FACTORS_EVIDENCE_ADMITS_H
 
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 
 enum admitted evidence_admits(const void *terms, const struct requester_facts *facts); /* the factor's `admits` */
 /* Returns whether the requester is described by a token from an issuer that this factor trusts. */

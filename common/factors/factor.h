@@ -81,8 +81,8 @@ struct factor_type {          /* defined as <name>_factor in <name>.c */
     /* The remaining members describe the factor to code that reasons about a policy without a request. Each may be left
      * zero, which gives the cautious answer. */
     struct factor_strength (*strength)(const void *terms); /* NULL means NEEDS_UNKNOWN and no effort */
-    /* Says whether a requester can meet the factor (requester.h). It is called only for one that has the enrolment or
-     * the certificate which `strength` demands. NULL means "perhaps". */
+    /* Says whether a requester can meet the factor (requester_facts.h). It is called only for one that has the
+     * enrolment or the certificate which `strength` demands. NULL means "perhaps". */
     enum admitted (*admits)(const void *terms, const struct requester_facts *facts);
     bool is_checked_in_dry_run; /* if false, a dry run says that only the nodes can check it */
     const char *lead_in;        /* NULL, or words that turn the expected value into a phrase, like "an address in " */

@@ -9,7 +9,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_admits.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -199,8 +199,8 @@ static enum admitted admits_subject(const struct own_secrets_terms *t, const cha
 {
     const struct requester *who = &facts->who;
     if (!token_rule_accepts(t->token->token->at, only))
-        return requester_refuse(facts, ERR_NOT_FOUND, "its only caller, %s, is not among the subjects of the token",
-                                only);
+        return requester_facts_refuse(facts, ERR_NOT_FOUND,
+                                      "its only caller, %s, is not among the subjects of the token", only);
     if (evidence_admits_issuer(t->token, who))
         return str_equal(who->subject, only) ? ADMITTED_YES : ADMITTED_NO;
     return who->has_any_evidence ? ADMITTED_PERHAPS : ADMITTED_NO;
@@ -215,10 +215,11 @@ static enum admitted admits(const void *terms, const struct requester_facts *fac
 
     const struct own_secrets_caller only = own_secrets_caller(t, facts->secret_name);
     if (only.text[0] == '\0')
-        return requester_refuse(facts, ERR_POLICY,
-                                "it is below no caller's name, which `own_secrets` requires; put it under a name like "
-                                "%sCALLER/db",
-                                t->prefix);
+        return requester_facts_refuse(
+            facts, ERR_POLICY,
+            "it is below no caller's name, which `own_secrets` requires; put it under a name like "
+            "%sCALLER/db",
+            t->prefix);
     if (t->token != NULL)
         return admits_subject(t, only.text, facts);
 

@@ -1,7 +1,7 @@
 /* quota: limits the number of grants in a time window. */
 #include "common/factors/quota.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <inttypes.h>
 
 struct raw_quota {

@@ -3,8 +3,6 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include <stdarg.h>
-#include <stdio.h>
 
 struct outcome {
     enum admitted own; /* with what the requester has */
@@ -25,7 +23,8 @@ static enum admitted ask(const struct factor *leaf, const struct requester_facts
     if (needs == NEEDS_CERTIFICATE && facts->who.kind == REQUESTER_GUEST)
         return ADMITTED_NO;
 
-    return leaf->type->admits != NULL ? leaf->type->admits(leaf->terms, facts) : requester_if_conditions_hold(facts);
+    return leaf->type->admits != NULL ? leaf->type->admits(leaf->terms, facts)
+                                      : requester_facts_if_conditions_hold(facts);
 }
 
 static bool identifies(const struct factor *leaf, const struct requester *who)
@@ -115,30 +114,4 @@ bool requester_may_meet(const struct factor *tree, const char *id)
     const struct requester_facts facts = {.who = {REQUESTER_ENROLLED, &d, .has_any_evidence = true},
                                           .assumes_conditions = true};
     return requester_meets(&tree, 1, &facts) != ADMITTED_NO;
-}
-
-enum admitted requester_if_conditions_hold(const struct requester_facts *facts)
-{
-    return facts->assumes_conditions ? ADMITTED_YES : ADMITTED_PERHAPS;
-}
-
-size_t requester_count_unrevoked(const struct requester_facts *facts, const struct note_key *keys, size_t count)
-{
-    size_t unrevoked = 0;
-    for (size_t i = 0; i < count; i++)
-        unrevoked += facts->is_key_revoked == NULL || !facts->is_key_revoked(facts->documents, &keys[i]);
-    return unrevoked;
-}
-
-enum admitted requester_refuse(const struct requester_facts *facts, int code, const char *format, ...)
-{
-    if (facts->why == NULL || facts->why->code != 0)
-        return ADMITTED_NO;
-
-    va_list ap;
-    va_start(ap, format);
-    facts->why->code = code;
-    (void)vsnprintf(facts->why->text, sizeof(facts->why->text), format, ap);
-    va_end(ap);
-    return ADMITTED_NO;
 }

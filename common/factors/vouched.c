@@ -2,7 +2,7 @@
 #include "common/factors/vouched.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <string.h>
 
 struct raw_vouched {
@@ -82,11 +82,11 @@ static struct factor_strength strength_of(const void *)
 static enum admitted admits(const void *terms, const struct requester_facts *facts)
 {
     const struct vouched_terms *t = terms;
-    if (requester_count_unrevoked(facts, t->signers, t->signer_count) < t->count)
-        return requester_refuse(
+    if (requester_facts_count_unrevoked(facts, t->signers, t->signer_count) < t->count)
+        return requester_facts_refuse(
             facts, ERR_DEVICE,
             "too many of the keys that must vouch for a workload are revoked; name others in the policy");
-    return requester_if_conditions_hold(facts);
+    return requester_facts_if_conditions_hold(facts);
 }
 
 const struct factor_type vouched_factor = {

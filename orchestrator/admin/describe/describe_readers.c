@@ -6,7 +6,6 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/base/printed.h"
-#include <jansson.h>
 #include <string.h>
 
 #define ANY_WORKLOAD "*"

@@ -1,5 +1,5 @@
 /* prefix: a toy factor, `prefix: web`: the device's id begins with this name. */
-#include "common/factors/requester.h"
+#include "common/factors/requester_facts.h"
 #include <string.h>
 
 static int read_prefix(struct reader *r, const void *raw, void *ret_terms)

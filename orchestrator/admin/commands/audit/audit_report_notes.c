@@ -71,8 +71,8 @@ struct description report_rules_extent(const struct walk_history *c)
     return printed_text(
         "This list is %s %s for roots, rosters, inventories and policies%s. Only the feed has revocations, which "
         "include the removal of a workload; halts, which include the removal of a policy; withdrawals; the lifts of "
-        "all "
-        "these; resets of the clock; issuers' keys; when a policy took effect; what an inventory changed; and what a "
+        "all these; resets of the clock; issuers' keys; when a policy took effect; what an inventory changed; and what "
+        "a "
         "restore has lost.",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
         lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "");
