@@ -203,7 +203,7 @@ static bool try_own_workload(struct attempt *a, const char *id)
         WORDS_COPY(d.id, id);
     }
 
-    if (try_requester(a, &(struct requester){REQUESTER_ENROLLED, .device = &d}))
+    if (try_workload(a, &d) != 0)
         return true;
     if (a->cause.code == ERR_REVOKED)
         (void)err_set(&a->cause, ERR_REVOKED,
