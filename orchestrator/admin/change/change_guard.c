@@ -5,11 +5,15 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
+#include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_lines.h"
+#include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,35 +62,95 @@ static void add_edits(const struct change_phase *phase, struct status *s)
     }
 }
 
+/* Returns whether there are any. */
+static bool add_revocations(const struct change *c, size_t first, size_t end, enum change_edit_kind kind,
+                            struct status *s)
+{
+    const size_t count = s->revocation_count;
+    for (const struct change_phase *phase = c->phases + first; phase < c->phases + end; phase++)
+        for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++) {
+            if (e->kind != kind)
+                continue;
+
+            struct revocation *row = &s->revocations[s->revocation_count++];
+            row->kind = kind == CHANGE_REVOKE_KEY ? REVOKED_APPROVER : REVOKED_DEVICE;
+            if (kind == CHANGE_REVOKE_KEY)
+                memcpy(row->hash, e->key->public, sizeof(row->hash));
+            else
+                WORDS_COPY(row->id, e->name);
+        }
+    return s->revocation_count > count;
+}
+
+/* Returns 1 for a workload that gets other keys, which ends change_devices_each. */
+static int is_replaced(void *, const struct device *before, const struct device *next)
+{
+    return before != NULL && next != NULL;
+}
+
+static bool replaces_workloads(const struct change_document *d)
+{
+    return d->next->type == DOCUMENT_INVENTORY && d->before != NULL &&
+           change_devices_each(d, is_replaced, NULL, NULL) == 1;
+}
+
+/* Other changes may have replaced the root or the inventory of the base, so the guard takes the live ones unless this
+ * change has its own. Without all parts of its inventory, a reader is assumed to be in a missing one. */
+static void add_callers(const struct change *c, const struct change_document *d, struct guard_question *q,
+                        struct guard_state *state)
+{
+    if (d->next->type == DOCUMENT_ROOT)
+        state->root = d->next;
+    if (d->next->type != DOCUMENT_INVENTORY)
+        return;
+
+    if (d->rows != NULL)
+        (void)!change_rows_verify(c, q->documents->shelf, &(struct err){});
+    shelf_share_parts(q->documents->shelf, d->next->parts);
+    state->inventory = d->next;
+    q->replaces_workloads |= replaces_workloads(d);
+}
+
 /* If `signatures` is NULL, all owners are expected to sign. */
 static int ask(const struct change *c, const struct change_signatures *signatures, size_t first, size_t end,
                const struct guard_question *q, struct guard_report *ret, struct err *err)
 {
-    const struct document *live = shelf_last_status(q->documents->shelf);
-    struct document status = *live;
+    struct document live = *shelf_last_status(q->documents->shelf);
     CLEANUP(arena_done) struct arena memory = {0};
     struct states *s = alloc_in(&memory, 1, sizeof(*s));
     *ret = (struct guard_report){.count = 0};
-    make_room_for_edits(&memory, &status.status);
 
-    size_t policy_count = 0;
+    /* key_impact names what the revocation of a person's key closes, so here it counts as given. */
+    make_room_for_edits(&memory, &live.status);
+    (void)add_revocations(c, first, end, CHANGE_REVOKE_KEY, &live.status);
+    struct document status = live, revoking = live;
+    make_room_for_edits(&memory, &status.status);
+    make_room_for_edits(&memory, &revoking.status);
+
+    struct guard_question whole = *q;
+    if (add_revocations(c, first, end, CHANGE_REVOKE_DEVICE, &revoking.status))
+        whole.revoking = &revoking;
+
+    struct guard_state state = {.policies = s->policies};
     for (size_t i = 0; i < end - first; i++) {
         const struct change_phase *phase = &c->phases[first + i];
         for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++) {
+            add_callers(c, d, &whole, &state);
             if (d->next->type != DOCUMENT_POLICY)
                 continue;
-            s->policies[policy_count++] =
+            s->policies[state.policy_count++] =
                 signatures != NULL ? change_signatures_policy(signatures, &phase->root->root, d, &memory) : d->next;
         }
 
         if (q->counts_stops)
             add_edits(phase, &status.status);
         s->statuses[i] = status;
-        s->after[i] = (struct guard_state){change_roster(c, first + i + 1), &s->statuses[i], s->policies, policy_count};
+        state.roster = change_roster(c, first + i + 1);
+        state.status = &s->statuses[i];
+        s->after[i] = state;
     }
 
-    struct guard_question whole = *q;
-    whole.before = (struct guard_state){.roster = change_roster(c, first), .status = live};
+    whole.before = (struct guard_state){.roster = change_roster(c, first), .status = &live};
     whole.after = s->after;
     whole.phase_count = end - first;
     whole.is_untrusted = true;
@@ -226,6 +290,27 @@ bool change_guard_is_urgent(const struct change *c)
     return stops_something(&c->phases[0]) || replaces_keys(c);
 }
 
+static bool may_close_secrets(const struct change_document *d)
+{
+    if (d->next->type == DOCUMENT_ROOT)
+        return d->before != NULL && guard_root_admits_less(&d->before->root, &d->next->root);
+    return d->next->type == DOCUMENT_ROSTER || d->next->type == DOCUMENT_POLICY || replaces_workloads(d);
+}
+
+bool change_guard_keeps_nodes(const struct change *c)
+{
+    return change_last_roster(c) == change_roster(c, 0) && !change_has_edit(c, CHANGE_HALT_POLICY, NULL);
+}
+
+bool change_guard_concerns_secrets(const struct change *c)
+{
+    for (size_t i = 0; i < c->document_count; i++)
+        if (may_close_secrets(&c->documents[i]))
+            return true;
+    return change_has_edit(c, CHANGE_REVOKE_NODE, NULL) || change_has_edit(c, CHANGE_HALT_POLICY, NULL) ||
+           change_has_edit(c, CHANGE_REVOKE_DEVICE, NULL);
+}
+
 bool change_guard_must_check(const struct change *c, size_t phase)
 {
     const struct change_phase *s = &c->phases[phase];
@@ -234,7 +319,7 @@ bool change_guard_must_check(const struct change *c, size_t phase)
         return false;
 
     for (size_t i = 0; i < s->document_count; i++)
-        if (s->documents[i].next->type == DOCUMENT_ROSTER || s->documents[i].next->type == DOCUMENT_POLICY)
+        if (may_close_secrets(&s->documents[i]))
             return true;
     return false;
 }
@@ -245,7 +330,8 @@ struct holding {
     const struct change *change;
     size_t count;
     char first[ERR_TEXT_MAX / 2];
-    bool is_outage; /* the first one closes only while nodes are down */
+    bool is_outage;    /* the first one closes only while nodes are down */
+    bool lacks_reader; /* the first one closes because its readers are locked out */
 };
 
 static void hold_if_not_allowed(void *arg, const struct guard_version *v)
@@ -259,6 +345,7 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
     if (h->count > 1)
         return;
     h->is_outage = v->effect == IMPACT_OUTAGE;
+    h->lacks_reader = v->readers == READERS_LOCKED_OUT;
     (void)snprintf(h->first, sizeof(h->first), "version %" PRIu64 " of secret %.100s (%.200s)", d->version,
                    printed_secret(d),
                    v->is_removed ? "it can be restored until its owner runs `enfilade secret destroy`" : v->why.text);
@@ -294,7 +381,8 @@ int change_guard_check_phase(struct remote *r, const struct change_signatures *s
 
     CLEANUP(guard_report_done) struct guard_report report;
     struct holding h = {.change = c};
-    struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
+    struct guard_question q = {
+        .documents = &live, .skips_removals = true, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
     TRY(ask(c, s, phase, phase + 1, &q, &report, err));
 
     if (report.unknown.code != 0)
@@ -307,8 +395,8 @@ int change_guard_check_phase(struct remote *r, const struct change_signatures *s
         return err_set(
             err, ERR_BUSY,
             "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
-            " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
+            " the owners store those secrets %s and withdraw the older versions. To accept the loss, run "
             "`enfilade change apply --" GUARD_OPTION "`",
-            phase + 1, h.count, h.first, advice_for(s, &h));
+            phase + 1, h.count, h.first, advice_for(s, &h), h.lacks_reader ? "under another name or policy," : "again");
     return 0;
 }

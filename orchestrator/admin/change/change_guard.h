@@ -37,6 +37,9 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
  * waiting. */
 bool change_guard_is_urgent(const struct change *c);
 
+bool change_guard_keeps_nodes(const struct change *c);      /* it has no roster, and halts no policy */
+bool change_guard_concerns_secrets(const struct change *c); /* false if no phase can close one */
+
 /* Returns true if the guard must check this phase (from 0). It does not check a phase that cannot close a secret. Nor
  * does it check one that revokes a workload, halts a policy or takes a key out of the root; `plan` puts those edits
  * into a phase of their own. */

@@ -3,10 +3,12 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -27,8 +29,9 @@ struct describing {
     struct buf *list; /* NULL unless the versions that close are collected */
     const struct shelf *live;
     struct change_repairs repairs;
-    json_t *reduced; /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
-    size_t closed_count, removed_count, reduced_count, spared_count;
+    json_t *reduced;   /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
+    json_t *abandoned; /* {POLICY: {PREFIX: true}}, for the stored values of policies that keep no reader */
+    size_t unread_count, closed_count, removed_count, reduced_count, spared_count;
     size_t unlisted_count;
     size_t reduced_removed_count; /* these are not named, so that they cannot hide the versions that are in use */
 };
@@ -78,6 +81,22 @@ static void describe_closing(struct describing *k, const struct guard_version *v
                  v->effect == IMPACT_OUTAGE ? " until more nodes serve" : "", v->why.text);
     if (v->effect == IMPACT_CLOSED)
         describe_stranded_key(v->envelope, k->words);
+}
+
+/* This needs no option, because a stolen workload must go at once, and another reader can be added later. */
+static void describe_unread(struct describing *k, const struct guard_version *v)
+{
+    k->unread_count++;
+    if (k->unread_count <= GUARD_NAMED_MAX)
+        add_line(k->words, WORDS_SECRETS, v, "closes: %s", v->why.text);
+    if (v->readers != READERS_ALL_LEAVE)
+        return;
+
+    const struct envelope *e = &v->envelope->envelope;
+    const struct root_owner *o = root_owner_of(&shelf_root(k->live)->root, e->secret_name);
+    const char *prefix = o != NULL && o->prefix[0] != '\0' ? o->prefix : "some secrets";
+    json_auto_t *part = json_pack("{s{sb}}", e->policy_name, prefix, true);
+    k->words->lines[WORDS_SECRETS].failed |= json_object_update_recursive(k->abandoned, part) != 0;
 }
 
 static void describe_reduced(struct describing *k, const struct guard_version *v, int margin, const char *remedy)
@@ -131,6 +150,11 @@ static const char *remedy_for_lost_member(struct describing *k, const struct gua
 static void describe_version(void *arg, const struct guard_version *v)
 {
     struct describing *k = arg;
+    if (v->effect == IMPACT_NONE && v->readers != READERS_REMAIN) {
+        describe_unread(k, v);
+        return;
+    }
+
     if (v->is_removed && v->effect == IMPACT_NONE && !k->words->skips_repair) {
         k->reduced_removed_count += v->loses_member && v->failures.after < v->failures.before;
         return;
@@ -206,9 +230,36 @@ static void describe_effect(const char *effect, json_t *secrets, struct change_w
     w->lines[WORDS_SECRETS].failed |= !buf_ok(&list);
 }
 
+static void describe_abandoned(const struct describing *k)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies policies;
+    prefix_policies_open(&policies, k->live);
+    for (EACH_MEMBER(i, k->abandoned)) {
+        const char *name = json_object_iter_key(i);
+        const struct document *policy = prefix_policies_find(&policies, name);
+        struct description advice = {};
+        if (policy != NULL && !readers_include_unenrolled(&(struct admission_question){.policy = &policy->policy}))
+            advice = printed_text(" `enfilade add --workloads NAME --for %s` adds one.",
+                                  prefix_policies_target(&policies, policy).text);
+
+        json_auto_t *prefixes = change_words_list(json_object_iter_value(i), ", ");
+        change_words_add(k->words, WORDS_SECRETS,
+                         "The stored values of %s (policy %s) become unavailable, because no workload is left that can "
+                         "open them.%s",
+                         prefixes != NULL ? json_string_value(prefixes) : "some secrets", name, advice.text);
+    }
+}
+
 static void describe_rest(const struct describing *k, const struct guard_report *report)
 {
     struct change_words *w = k->words;
+    count_others(w, WORDS_SECRETS, k->unread_count, "lose their last reader");
+    if (json_object_size(k->abandoned) > 0)
+        describe_abandoned(k);
+    if (report->unlisted.code != 0)
+        change_words_add(w, WORDS_SECRETS, "The secrets that lose their last reader could not be listed: %s.",
+                         report->unlisted.text);
+
     for (EACH_MEMBER(i, k->reduced))
         describe_effect(json_object_iter_key(i), json_object_iter_value(i), w);
     count_others(w, WORDS_SECRETS, k->closed_count, "close");
@@ -373,14 +424,6 @@ static void check_policies(const struct change *c, struct change_words *w)
     }
 }
 
-static bool concerns_secrets(const struct change *c)
-{
-    for (size_t i = 0; i < c->document_count; i++)
-        if (c->documents[i].next->type == DOCUMENT_ROSTER || c->documents[i].next->type == DOCUMENT_POLICY)
-            return true;
-    return change_has_edit(c, CHANGE_REVOKE_NODE, NULL) || change_has_edit(c, CHANGE_HALT_POLICY, NULL);
-}
-
 /* The root role's signature lets the next status omit whatever this one omits, so compare it with the current one. */
 static void check_lift(const struct change *c, const struct loader *live, struct change_words *w)
 {
@@ -411,7 +454,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     if (change_lifts_halts(c))
         check_lift(c, live, w);
     describe_revoked_keys(c, live, w);
-    if (!concerns_secrets(c))
+    if (!change_guard_concerns_secrets(c))
         return 0;
 
     check_policies(c, w);
@@ -423,12 +466,13 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     }
 
     const size_t repair_phase = change_repair_phase(c);
-    json_auto_t *reduced = json_object();
+    json_auto_t *reduced = json_object(), *abandoned = json_object();
     struct describing k = {.change = c,
                            .words = w,
                            .list = list,
                            .live = live->shelf,
                            .reduced = reduced,
+                           .abandoned = abandoned,
                            .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,

@@ -8,8 +8,10 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_devices.h"
@@ -18,13 +20,17 @@
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/describe/describe_pcrs.h"
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/describe/describe_readers.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include <stdlib.h>
 #include <string.h>
 
 enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_OTHER_PCRS, GAINS };
 
-struct difference { /* the workloads of one policy */
+struct difference {                            /* the workloads of one policy */
+    struct admission_question question[SIDES]; /* without a policy where none is in force */
+    bool has_unenrolled[SIDES];
+    bool concerns_all; /* a workload can gain or lose access although its row and its revocation stay the same */
     struct access_names gained[GAINS], lost;
     struct access_names kept;     /* listed only if the policy's prefixes change */
     struct access_names granted;  /* of `gained`: those that are admitted because they are enrolled */
@@ -38,28 +44,15 @@ struct comparison {
     struct access_names unused;         /* new workloads that no policy admits */
     json_t *stricter;                   /* for describe_stricter */
     struct posted_requests requests;
+    struct note_key *keys; /* those that the change revokes */
+    size_t key_count;
 };
 
 /* ---- comparing */
 
-static struct admission_question question_of(const struct compared *both, const struct compared_policy *p,
-                                             enum side side)
+static bool admits(const struct admission_question *q, const struct device *d)
 {
-    return access_workloads_question(&both->network[side], &p->version[side]->policy, NULL);
-}
-
-static bool admits_unenrolled(const struct compared *both, const struct compared_policy *p, enum side side)
-{
-    if (p->version[side] == NULL)
-        return false;
-
-    const struct admission_question q = question_of(both, p, side);
-    return readers_include_unenrolled(&q);
-}
-
-static bool admits(const struct document *policy, const struct device *d)
-{
-    return policy != NULL && d != NULL && access_workloads_match(&policy->policy, d, NULL) != ADMITTED_NO;
+    return q->policy != NULL && d != NULL && admission_may_open(q, d);
 }
 
 static enum gain gain_of(bool is_named, enum admitted match)
@@ -83,7 +76,7 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
     if (match == ADMITTED_NO)
         return;
 
-    if (!admits_unenrolled(k->both, p, AFTER) && (is_named || match == ADMITTED_YES))
+    if (!to->has_unenrolled[AFTER] && (is_named || match == ADMITTED_YES))
         access_names_add(&to->granted, d->id);
     if (was_enrolled)
         access_names_add(&to->enrolled, d->id);
@@ -117,19 +110,19 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         (void)json_object_set_new(k->stricter, name, json_array());
 
     bool is_used = false;
-    const bool is_same = before != NULL && after != NULL && hash_equal(before->ak_hash, after->ak_hash);
+    const bool is_same = before != NULL && after != NULL && change_devices_have_same_keys(before, after);
     for (size_t i = 0; i < both->policy_count; i++) {
-        struct compared_policy *p = &both->policies[i];
-        if (is_same && !p->has_new_rules && !has_other_prefixes(p))
+        struct difference *d = &k->differences[i];
+        if (is_same && !d->concerns_all)
             continue;
 
-        const bool was = admits(p->version[BEFORE], before);
-        const bool is = admits(p->version[AFTER], after);
+        const bool was = admits(&d->question[BEFORE], before);
+        const bool is = admits(&d->question[AFTER], after);
         is_used |= is;
         if (was)
-            access_names_add(is ? &k->differences[i].kept : &k->differences[i].lost, name);
+            access_names_add(is ? &d->kept : &d->lost, name);
         else if (is)
-            add_gain(k, p, after, before != NULL);
+            add_gain(k, &both->policies[i], after, before != NULL);
     }
 
     if (is_new && after != NULL && !is_used)
@@ -159,14 +152,49 @@ static int on_workload(void *arg, const struct device *d)
     return 0;
 }
 
-/* Can a workload gain or lose access although its row stays the same? */
-static bool concerns_workloads(const struct compared *both)
+static bool concerns_workloads(const struct comparison *k)
 {
+    const struct compared *both = k->both;
     for (size_t i = 0; i < both->policy_count; i++)
-        if (both->policies[i].has_new_rules || has_other_prefixes(&both->policies[i]))
+        if (k->differences[i].concerns_all)
             return true;
     return both->network[BEFORE].status != both->network[AFTER].status ||
            change_has_edit(both->change, CHANGE_REVOKE_DEVICE, NULL);
+}
+
+static void find_revoked_keys(struct comparison *k)
+{
+    const struct change *c = k->both->change;
+    k->keys = alloc_zeroed(c->phase_count * CHANGE_EDITS_MAX, sizeof(*k->keys));
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++)
+            if (e->kind == CHANGE_REVOKE_KEY)
+                k->keys[k->key_count++] = *e->key;
+}
+
+static bool loses_key(const struct comparison *k, const struct document *policy)
+{
+    for (const struct note_key *key = k->keys; policy != NULL && key < k->keys + k->key_count; key++)
+        if (policy_approvers_find(policy, key->public) != NULL || policy_approvers_has_other_use(policy, key))
+            return true;
+    return false;
+}
+
+static void prepare_difference(const struct comparison *k, const struct compared_policy *p, struct difference *d)
+{
+    for (enum side side = BEFORE; side < SIDES; side++)
+        if (p->version[side] != NULL)
+            d->question[side] = access_workloads_question(&k->both->network[side], &p->version[side]->policy, NULL);
+    d->question[AFTER].revoking = k->keys;
+    d->question[AFTER].revoking_count = k->key_count;
+
+    for (enum side side = BEFORE; side < SIDES; side++)
+        d->has_unenrolled[side] = p->version[side] != NULL && readers_include_unenrolled(&d->question[side]);
+
+    const struct root *before = &k->both->network[BEFORE].root->root, *after = &k->both->network[AFTER].root->root;
+    const bool has_other_certificates = guard_root_admits_less(before, after) || guard_root_admits_less(after, before);
+    d->concerns_all =
+        p->has_new_rules || has_other_prefixes(p) || has_other_certificates || loses_key(k, p->version[AFTER]);
 }
 
 /* Returns false if a part is missing. */
@@ -179,7 +207,7 @@ static bool compare_workloads(struct comparison *k)
         if (c->documents[i].next == after && c->documents[i].before == before)
             k->inventories = change_rows_compared(&c->documents[i]);
 
-    bool is_complete = !concerns_workloads(k->both) || devices_each(before, on_workload, k, NULL) == 0;
+    bool is_complete = !concerns_workloads(k) || devices_each(before, on_workload, k, NULL) == 0;
     if (before != after)
         is_complete &= change_devices_each(&k->inventories, on_changed_workload, k, NULL) == 0;
     return is_complete;
@@ -215,35 +243,9 @@ static struct description secrets_of(const struct document *policy, json_t *pref
     return text;
 }
 
-struct subject_comparison {
-    const struct admission_question *other; /* about the other version of the policy, or NULL */
-    const char *when, *secrets;
-    struct change_words *words;
-};
-
-static void describe_subject(void *arg, const struct requester *who, enum admitted)
+static struct readers_versions versions_of(const struct difference *d, const char *secrets)
 {
-    const struct subject_comparison *c = arg;
-    if (c->other != NULL && admission_of(c->other, who, NULL) != ADMITTED_NO)
-        return;
-
-    if (who->kind != REQUESTER_ENROLLED)
-        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(who).text, c->when,
-                         c->secrets);
-    else if (str_equal(c->when, "now"))
-        change_words_add(c->words, WORDS_ACCESS, "%s.", access_subjects_explain_refusal(who).text);
-}
-
-static void describe_subjects(const struct compared *both, const struct compared_policy *p, enum side side,
-                              const char *secrets, struct change_words *w)
-{
-    const enum side other_side = side == BEFORE ? AFTER : BEFORE;
-    const struct admission_question q = question_of(both, p, side);
-    const struct admission_question other =
-        p->version[other_side] != NULL ? question_of(both, p, other_side) : (struct admission_question){};
-    readers_each_other(&q, describe_subject,
-                       &(struct subject_comparison){other.policy != NULL ? &other : NULL,
-                                                    side == AFTER ? "now" : "no longer", secrets, w});
+    return (struct readers_versions){d->question[BEFORE], d->question[AFTER], secrets};
 }
 
 /* A new policy protects no stored version yet. */
@@ -279,7 +281,6 @@ static void describe_gains(const struct compared *both, const struct compared_po
                            struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[AFTER], p->prefixes[AFTER]);
-    const bool is_opened = admits_unenrolled(both, p, AFTER) && !admits_unenrolled(both, p, BEFORE);
 
     static const char *const phrases[GAINS][2] = {
         [GAIN_NAMED] = {"can now open", ""},
@@ -296,14 +297,14 @@ static void describe_gains(const struct compared *both, const struct compared_po
     }
     note_grants(p, p->prefixes[AFTER], &d->granted, w);
 
-    describe_subjects(both, p, AFTER, secrets.text, w);
+    const struct readers_versions versions = versions_of(d, secrets.text);
+    const bool is_opened = describe_readers_gains(&versions, w);
 
     /* Any edit of a policy may admit more, unless it takes workloads out. */
     w->gives_access |= gained_count > 0 || is_opened || (p->has_new_rules && d->lost.count == 0);
 
-    /* The signers of `add` have typed the names, and a fitted policy has those of the old one. The first change has no
-     * earlier state to weaken. */
-    const bool is_expected = w->is_short || (w->is_grouped && both->change->base_root->root.is_founding);
+    /* The first change has no earlier state to weaken. */
+    const bool is_expected = w->is_grouped && both->change->base_root->root.is_founding;
     const size_t typed_count = is_expected ? d->gained[GAIN_NAMED].count + d->gained[GAIN_UNMEASURED].count : 0;
     if (gained_count > typed_count || is_opened)
         change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
@@ -311,88 +312,16 @@ static void describe_gains(const struct compared *both, const struct compared_po
         change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
 }
 
-static void describe_losses(const struct compared *both, const struct compared_policy *p, const struct difference *d,
-                            struct change_words *w)
+static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
     const bool is_old = policy_prefix_of(p->version[BEFORE]).is_old;
     if (d->lost.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s.", access_names_describe(&d->lost).text,
                          secrets.text, is_old ? ", as far as values are still under that old policy" : "");
-    describe_subjects(both, p, BEFORE, secrets.text, w);
-    if (admits_unenrolled(both, p, BEFORE) && !admits_unenrolled(both, p, AFTER))
-        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
-}
 
-struct readers {
-    const struct compared *both;
-    const struct policy *policy; /* after the change */
-    bool is_found, has_unread_version;
-};
-
-static void note_reader(void *readers, const char *workload)
-{
-    struct readers *r = readers;
-    r->is_found |= !change_has_edit(r->both->change, CHANGE_REVOKE_DEVICE, workload);
-}
-
-/* `e` is NULL for a version under any template. */
-static bool keeps_reader(struct readers *r, const struct envelope *e)
-{
-    const struct admission_question q = access_workloads_question(&r->both->network[AFTER], r->policy, e);
-    r->is_found = readers_include_unenrolled(&q);
-    (void)access_workloads_each(&r->both->network[BEFORE], r->policy, e, note_reader, r);
-    return r->is_found;
-}
-
-static int check_layout(void *readers, struct document *sample, struct err *)
-{
-    struct readers *r = readers;
-    r->has_unread_version |=
-        str_equal(sample->envelope.policy_name, r->policy->name) && !keeps_reader(r, &sample->envelope);
-    return 0;
-}
-
-static bool leaves_unread_version(const struct compared *both, const struct document *policy)
-{
-    struct readers r = {both, &policy->policy, false, false};
-    const char *name = policy->name;
-    const bool has_reader = keeps_reader(&r, NULL);
-    if (has_reader && policy->policy.template_count == 1)
-        return false;
-
-    const struct versions_query q = {both->remote, .policies = &name, .policy_count = 1, .is_best_effort = true,
-                                     .arg = &r};
-    if (both->remote == NULL || versions_each_layout(&q, check_layout, &(struct err){0}) != 0)
-        return !has_reader;
-    return r.has_unread_version;
-}
-
-/* This needs no --force, because a stolen workload must go at once, and another one can be added later. */
-static void describe_last_workload(const struct compared *both, const struct compared_policy *p,
-                                   const struct difference *d, struct change_words *w)
-{
-    const struct document *policy = p->version[AFTER];
-    const struct description secrets = secrets_of(policy, p->prefixes[AFTER]);
-    const struct document *before = p->version[BEFORE];
-    const bool loses_fleet =
-        policy_fleet_is_in(&before->policy) && admits_unenrolled(both, p, BEFORE) && !admits_unenrolled(both, p, AFTER);
-    if (loses_fleet && d->granted.count == 0)
-        change_words_add(w, WORDS_SECRETS,
-                         "The stored values of %s become unavailable, because its fleet has no key left.",
-                         secrets.text);
-    if (d->lost.count == 0)
-        return;
-
-    if (access_subjects_are_divided(&policy->policy))
-        change_words_add(w, WORDS_SECRETS,
-                         "What %s opens of %s becomes unavailable, because no workload opens another's secrets there.",
-                         access_names_describe(&d->lost).text, secrets.text);
-    else if (d->granted.count == 0 && leaves_unread_version(both, policy))
-        change_words_add(w, WORDS_SECRETS,
-                         "The stored values of %s become unavailable, because no workload is left that can open them. "
-                         "`enfilade add --workloads NAME --for policy/%s` adds one.",
-                         secrets.text, policy->name);
+    const struct readers_versions versions = versions_of(d, secrets.text);
+    describe_readers_losses(&versions, w);
 }
 
 static bool has_new_owner(const struct compared *both, const struct document *policy, json_t *prefixes)
@@ -406,15 +335,27 @@ static bool has_new_owner(const struct compared *both, const struct document *po
     return false;
 }
 
-/* Nodes apply the policy that a version names, whoever owns its prefix now. */
-static void describe_pinned_guests(const struct document *policy, const char *secrets, struct change_words *w)
+struct pinned {
+    const char *secrets;
+    struct change_words *words;
+};
+
+static void describe_pinned_guest(void *pinned, const struct requester *who, enum admitted)
 {
-    readers_each_other(&(struct admission_question){.policy = &policy->policy}, describe_subject,
-                       &(struct subject_comparison){NULL, "still", secrets, w});
+    const struct pinned *k = pinned;
+    if (who->kind != REQUESTER_ENROLLED)
+        change_words_add(k->words, WORDS_ACCESS, "%s can still open %s.", access_subjects_describe(who).text,
+                         k->secrets);
+}
+
+/* Nodes apply the policy that a version names, whoever owns its prefix now. */
+static void describe_pinned_guests(const struct admission_question *q, const char *secrets, struct change_words *w)
+{
+    readers_each_other(q, describe_pinned_guest, &(struct pinned){secrets, w});
     change_words_add(w, WORDS_ACCESS,
                      "Callers that are not enrolled keep the former owner's key in client.yaml, and so their access to "
                      "%s. `enfilade remove policy/%s` ends it.",
-                     secrets, policy->name);
+                     secrets, q->policy->name);
 }
 
 /* Describes the callers that stay admitted while the policy gains or loses a prefix. */
@@ -422,7 +363,7 @@ static void describe_moved(const struct compared *both, const struct compared_po
                            enum side side, struct change_words *w)
 {
     json_auto_t *prefixes = prefixes_only_on(p, side);
-    const bool keeps_guests = admits_unenrolled(both, p, BEFORE) && admits_unenrolled(both, p, AFTER);
+    const bool keeps_guests = d->has_unenrolled[BEFORE] && d->has_unenrolled[AFTER];
     if (json_object_size(prefixes) == 0 || (d->kept.count == 0 && !keeps_guests))
         return;
 
@@ -434,7 +375,7 @@ static void describe_moved(const struct compared *both, const struct compared_po
             w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when, secrets.text,
             is_pinned ? ", except with the former owner's key, which enrolled workloads keep in client.yaml" : "");
     if (keeps_guests && is_pinned)
-        describe_pinned_guests(p->version[AFTER], secrets.text, w);
+        describe_pinned_guests(&d->question[AFTER], secrets.text, w);
     else if (keeps_guests)
         change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
                          secrets.text);
@@ -447,14 +388,15 @@ static void describe_moved(const struct compared *both, const struct compared_po
 }
 
 /* The signatures that a change needs follow from its documents alone, so the list of signers lacks these owners. */
-static void describe_further_signers(const struct compared_policy *p, struct change_words *w)
+static void describe_further_signers(const struct compared *both, const struct compared_policy *p,
+                                     struct change_words *w)
 {
     const struct policy_prefix claim = policy_prefix_of(p->version[AFTER]);
     for (EACH_MEMBER(i, p->prefixes[AFTER]))
         if (claim.is_claimed && !str_equal(claim.text, json_object_iter_key(i)))
-            change_words_add(w, WORDS_WARNINGS,
-                             "An owner of %s* must sign too, because policy %s protects versions of that prefix.",
-                             json_object_iter_key(i), p->version[AFTER]->name);
+            change_words_add(
+                w, WORDS_WARNINGS, "An owner of %s* must sign too, because %s protects versions of that prefix.",
+                json_object_iter_key(i), policy_label(&both->in_force[AFTER], p->version[AFTER]->name).text);
 }
 
 static bool is_checked(const struct compared *both, const struct compared_policy *p, enum side side)
@@ -478,8 +420,8 @@ static void describe_unchecked_fleet(const struct compared *both, const struct c
 {
     const bool was_checked = p->version[BEFORE] != NULL && is_checked(both, p, BEFORE);
     if (policy_fleet_is_in(&p->version[AFTER]->policy) && p->has_new_rules && !was_checked)
-        change_words_add(w, WORDS_ACCESS, "The TPM check does not protect policy %s, because it admits a fleet.",
-                         p->version[AFTER]->name);
+        change_words_add(w, WORDS_ACCESS, "The TPM check does not protect %s, because it admits a fleet.",
+                         policy_label(&both->in_force[AFTER], p->version[AFTER]->name).text);
 }
 
 static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
@@ -493,14 +435,13 @@ static void describe_policy_difference(const struct compared *both, struct compa
     if (p->version[AFTER] != NULL && p->has_new_rules)
         describe_evidence(both, p, w);
     if (p->version[BEFORE] != NULL)
-        describe_losses(both, p, d, w);
+        describe_losses(p, d, w);
     if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
         return;
 
-    describe_last_workload(both, p, d, w);
     describe_returning_name(both, p, w);
     if (p->version[AFTER] != p->version[BEFORE])
-        describe_further_signers(p, w);
+        describe_further_signers(both, p, w);
     for (enum side side = BEFORE; side < SIDES; side++)
         describe_moved(both, p, d, side, w);
 }
@@ -510,6 +451,9 @@ void describe_workloads(const struct compared *both, struct change_words *w)
     json_auto_t *stricter = json_object();
     struct comparison k = {.both = both, .stricter = stricter, .requests.remote = both->remote};
     k.differences = alloc_zeroed(both->policy_count + 1, sizeof(*k.differences));
+    find_revoked_keys(&k);
+    for (size_t i = 0; i < both->policy_count; i++)
+        prepare_difference(&k, &both->policies[i], &k.differences[i]);
     const bool is_complete = compare_workloads(&k);
 
     const size_t said_len = w->lines[WORDS_ACCESS].len;
@@ -526,6 +470,7 @@ void describe_workloads(const struct compared *both, struct change_words *w)
     if (!is_complete)
         change_words_add(w, WORDS_ACCESS, "This machine lacks a part of the inventory, so workloads may be missing.");
 
+    free(k.keys);
     free(k.differences);
     remote_items_done(&k.requests.items);
 }

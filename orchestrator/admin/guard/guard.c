@@ -2,6 +2,7 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/base/value_text.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
@@ -11,6 +12,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/documents/depot.h"
@@ -38,6 +40,8 @@ struct checking {
     struct guard_report *report;
     size_t last; /* the number of phases */
     bool has_new_nodes, has_new_policy;
+    bool has_new_callers; /* the root or the inventory may refuse somebody whom it has admitted */
+    struct guard_readers readers;
     /* After so many phases: while the nodes that the phase adds are starting, and once they serve. */
     struct impact_state during[GUARD_PHASES_MAX + 1], settled[GUARD_PHASES_MAX + 1];
     struct impact_node *nodes[GUARD_PHASES_MAX + 1][STATE_KINDS];
@@ -61,6 +65,29 @@ static void find_states(struct checking *k)
         if (phases > 0 && guard_nodes_differ(k->during[phases - 1].roster, roster))
             k->has_new_nodes = true;
     }
+}
+
+static struct guard_readers_side side_of(const struct checking *k, struct guard_state state,
+                                         const struct document *status)
+{
+    const struct shelf *s = k->question->documents->shelf;
+    return (struct guard_readers_side){state.root != NULL ? state.root : shelf_root(s),
+                                       status,
+                                       {.inventory = state.inventory != NULL ? state.inventory : shelf_inventory(s)}};
+}
+
+/* Only the last phase matters to readers, because a step that revokes may leave the policies to the next one. */
+static void find_callers(struct checking *k)
+{
+    const struct guard_question *q = k->question;
+    const struct guard_state last = state_after(k, k->last);
+    struct guard_readers *r = &k->readers;
+    r->before = side_of(k, q->before, q->revoking != NULL ? q->before.status : last.status);
+    r->after = side_of(k, last, q->revoking != NULL ? q->revoking : last.status);
+
+    const bool has_new_root = r->before.root != r->after.root;
+    k->has_new_callers =
+        q->replaces_workloads || (has_new_root && guard_root_admits_less(&r->before.root->root, &r->after.root->root));
 }
 
 static int find_serving(struct checking *k, struct err *err)
@@ -95,6 +122,11 @@ static bool stops_more(const struct checking *k)
 {
     const struct status *before = &k->during[0].status->status, *after = &k->during[k->last].status->status;
     return after->halt_count > before->halt_count || after->revocation_count > before->revocation_count;
+}
+
+static bool may_refuse(const struct checking *k)
+{
+    return k->has_new_nodes || k->has_new_policy || k->has_new_callers || stops_more(k);
 }
 
 /* ---- policies */
@@ -276,14 +308,55 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
     return worst;
 }
 
+/* A version that its members or its stages keep closed already has no reader to lose. */
+static enum guard_readers_effect effect_on_readers(struct checking *k, const struct compared_policy *p,
+                                                   const struct document *d, struct err *ret_why)
+{
+    const struct guard_question *q = k->question;
+    if (p == NULL || p->versions[0] == NULL || p->versions[k->last] == NULL || mutant("GUARD_READERS"))
+        return READERS_REMAIN;
+    if (!p->is_new && !k->has_new_callers && q->revoking == NULL)
+        return READERS_REMAIN;
+
+    const enum guard_readers_effect effect =
+        guard_readers_judge(&k->readers, &p->versions[0]->policy, &p->versions[k->last]->policy, &d->envelope, ret_why);
+    const bool is_halted = status_lists_policy_halt(k->during[k->last].status, p->name);
+    if (effect == READERS_REMAIN || (effect != READERS_LOCKED_OUT && (q->skips_removals || is_halted)))
+        return READERS_REMAIN;
+
+    const struct impact_state all_work = {k->settled[0].roster, k->settled[0].status, NULL};
+    const int rc = impact_opens_repaired(&all_work, p->versions[0], d, &(struct err){});
+    return rc == 0 || rc == ERR_NOMEM ? effect : READERS_REMAIN;
+}
+
+/* Call this once v->effect has the effect of the nodes and the stages. */
+static void add_readers(struct checking *k, const struct compared_policy *p, struct guard_version *v)
+{
+    struct err why = {};
+    const enum guard_readers_effect effect =
+        v->effect != IMPACT_CLOSED ? effect_on_readers(k, p, v->envelope, &why) : READERS_REMAIN;
+    const bool is_removal_to_list = effect != READERS_REMAIN && v->effect == IMPACT_NONE && !v->is_removed;
+    if (effect != READERS_LOCKED_OUT && !is_removal_to_list)
+        return;
+
+    v->readers = effect;
+    v->why = why;
+    if (effect == READERS_LOCKED_OUT)
+        v->effect = IMPACT_CLOSED;
+}
+
 static void report_version(struct checking *k, const struct guard_version *v)
 {
     const struct document *d = v->envelope;
-    k->report->closed_count += !v->may_close && v->effect != IMPACT_OUTAGE;
-    guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
-                     "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
-                     d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
-                     v->owner != NULL ? v->owner->name : hex_text(BYTES_OF(d->envelope.owner)).text,
+    enum guard_finding kind = v->may_close ? GUARD_REMOVED : GUARD_VERSION;
+    if (v->effect == IMPACT_NONE)
+        kind = GUARD_UNREAD;
+
+    k->report->closed_count += kind == GUARD_VERSION && v->effect != IMPACT_OUTAGE;
+    k->report->locked_count += kind == GUARD_VERSION && v->readers == READERS_LOCKED_OUT;
+    guard_report_add(k->report, kind, "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s",
+                     d->version, d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation,
+                     d->name, v->owner != NULL ? v->owner->name : hex_text(BYTES_OF(d->envelope.owner)).text,
                      v->effect == IMPACT_UNVERIFIED ? "may" : "would", v->why.text);
 }
 
@@ -367,6 +440,18 @@ static void weigh_removed(const struct checking *k, const struct document *repai
                   cause.text, repaired->envelope.secret_name[0] != '\0' ? repaired->envelope.secret_name : "NAME");
 }
 
+/* For a version that only the revocation of a workload concerns. */
+static void judge_revocation(struct checking *k, const struct compared_policy *p, struct guard_version *v)
+{
+    add_readers(k, p, v);
+    if (v->readers == READERS_REMAIN)
+        return;
+
+    report_version(k, v);
+    if (k->question->on_version != NULL)
+        k->question->on_version(k->question->arg, v);
+}
+
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
 static int judge(struct checking *k, struct guard_version *v, struct err *err)
 {
@@ -376,8 +461,10 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     const bool has_new_policy = p != NULL && p->is_new;
 
     note_owner(k, p, &d->envelope);
-    if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
+    if (!has_new_policy && !k->has_new_nodes && !k->has_new_callers && !stops_more(k)) {
+        judge_revocation(k, p, v);
         return 0;
+    }
 
     CLEANUP_POINTER(document_unref) struct document *returned = NULL; /* a removed successor's shares go back */
     v->margin_unrepaired = v->failures.unrepaired = INT_MAX;
@@ -396,10 +483,11 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     }
 
     v->effect = worst_effect(k, p, d, repaired, &v->why);
+    add_readers(k, p, v);
     if (v->is_removed)
         weigh_removed(k, repaired, v);
 
-    if (v->effect != IMPACT_NONE)
+    if (v->effect != IMPACT_NONE || v->readers != READERS_REMAIN)
         report_version(k, v);
     if (v->effect != IMPACT_NONE && has_new_policy && !v->is_removed)
         k->report->blames[p - k->policies] = true;
@@ -447,7 +535,7 @@ static int check_version(void *arg, const struct stored_version *stored, struct 
 
 static bool concerns_all_policies(const struct checking *k)
 {
-    return k->has_new_nodes ||
+    return k->has_new_nodes || k->has_new_callers || k->question->revoking != NULL ||
            k->during[k->last].status->status.revocation_count > k->during[0].status->status.revocation_count;
 }
 
@@ -462,6 +550,10 @@ static bool wants_layout(void *checking, struct document *sample)
 
     struct compared_policy *p = find_policy(k, &d->envelope);
     struct guard_version v = {.envelope = d};
+    if (effect_on_readers(k, p, d, &v.why) != READERS_REMAIN)
+        return true;
+    if (!may_refuse(k))
+        return false;
     if (worst_effect(k, p, d, d, &v.why) != IMPACT_NONE || worst_effect(k, NULL, d, d, &v.why) != IMPACT_NONE)
         return true;
 
@@ -512,8 +604,10 @@ static int check_versions(struct checking *k, struct err *err)
         return err_nomem(err);
     if (why.code != 0 && versions.remote != NULL && !may_read(versions.remote))
         (void)err_set(&why, why.code, "your key cannot list them before it is part of the network");
-    if (why.code != 0)
+    if (why.code != 0 && may_refuse(k))
         guard_report_set_unknown(k->report, &why);
+    else
+        k->report->unlisted = why;
     return 0;
 }
 
@@ -521,8 +615,9 @@ static int run(struct checking *k, struct err *err)
 {
     find_states(k);
     find_policies(k);
-    if (!k->has_new_nodes && !k->has_new_policy && !stops_more(k))
-        return 0;
+    find_callers(k);
+    if (!may_refuse(k))
+        return k->question->revoking != NULL ? check_versions(k, err) : 0;
 
     if (k->has_new_nodes || (k->question->documents->remote != NULL && k->during[k->last].roster != NULL))
         TRY(find_serving(k, err));
@@ -556,6 +651,7 @@ int guard_check(const struct guard_question *q, struct guard_report *ret, struct
     }
     for (size_t i = 0; i < ENTRIES_MAX; i++)
         free(k->policies[i].has_envelope);
+    guard_readers_done(&k->readers);
     free(k);
     return rc;
 }

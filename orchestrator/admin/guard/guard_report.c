@@ -28,7 +28,7 @@ void guard_report_add(struct guard_report *r, enum guard_finding kind, const cha
     (void)vsnprintf(line, sizeof(line), format, ap);
     va_end(ap);
 
-    if (kind != GUARD_REMOVED) {
+    if (kind != GUARD_REMOVED && kind != GUARD_UNREAD) {
         if (r->count == 0)
             WORDS_COPY(r->first, line);
         r->count++;
@@ -70,12 +70,21 @@ void guard_report_warn(const struct guard_report *r)
     if (r->lines[GUARD_REMOVED].count > 0)
         (void)fputs("enfilade: warning: these removed versions could no longer be restored:\n", stderr);
     print_lines(&r->lines[GUARD_REMOVED]);
+
+    if (r->lines[GUARD_UNREAD].count > 0)
+        (void)fputs("enfilade: warning: these versions lose their last reader:\n", stderr);
+    print_lines(&r->lines[GUARD_UNREAD]);
+    if (r->unlisted.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: the secrets that lose their last reader could not be listed: %s\n",
+                      r->unlisted.text);
 }
 
 static const char *remedy(const struct guard_report *r)
 {
     if (r->unknown.code != 0)
         return "Correct that and try again";
+    if (r->locked_count > 0)
+        return "Sign a version that " GUARD_KEEP_READERS;
     if (r->closed_count > 0)
         return "First have the owners sign, or run `enfilade reseal` and withdraw the older versions";
     return "First start or remove (`enfilade remove`) the nodes that are down; only adding a third HSM node "

@@ -31,6 +31,22 @@ int guard_root_check(const struct shelf *s, const struct document *status, bool 
     return 0;
 }
 
+static bool has_device_ca(const struct root *root, struct bytes der)
+{
+    for (size_t i = 0; i < root->device_ca_count; i++)
+        if (bytes_equal(BYTES(root->device_cas[i].der, root->device_cas[i].len), der))
+            return true;
+    return false;
+}
+
+bool guard_root_admits_less(const struct root *before, const struct root *after)
+{
+    for (size_t i = 0; i < before->device_ca_count; i++)
+        if (!has_device_ca(after, BYTES(before->device_cas[i].der, before->device_cas[i].len)))
+            return true;
+    return before->admits_enrolled_keys && !after->admits_enrolled_keys;
+}
+
 /* Read backwards, a status that revokes, halts or withdraws more takes something back. */
 bool guard_root_stops_more(const struct shelf *s, const struct document *before, const struct document *after)
 {

@@ -314,6 +314,11 @@ static int check_deliverable(const struct invocation *o, struct err *err)
                        "nothing was proposed, because stored secrets would close for the workloads that learn the new "
                        "owner of their names; --dry-run names them. With --" GUARD_OPTION
                        ", the new owner must put each of them again");
+    if (s->words.outage_count > 0 && change_guard_keeps_nodes(c))
+        return err_set(err, ERR_USAGE,
+                       "nothing was proposed, because secrets would close; --dry-run names them, and says why. Plan a "
+                       "change that " GUARD_KEEP_READERS ". If a policy's stages change, publish them under a new name "
+                       "first. --" GUARD_OPTION " proposes the change anyway");
     if (s->words.outage_count > 0)
         return err_set(
             err, ERR_USAGE,

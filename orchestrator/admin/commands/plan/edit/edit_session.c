@@ -5,6 +5,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_waiting.h"
@@ -404,6 +405,10 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because secrets would close. Have the owners put them under another policy "
                        "and withdraw the old versions, or remove them. --force accepts the loss");
+    if (closes && change_guard_keeps_nodes(c))
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because secrets would close, as the description says. Make a change "
+                       "that " GUARD_KEEP_READERS ". --force accepts the loss");
     if (closes)
         return err_set(
             err, ERR_USAGE,
