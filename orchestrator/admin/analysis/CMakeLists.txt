@@ -28,6 +28,7 @@ target_sources(enf_admin PRIVATE
   lint_tokens.c
   members.c
   members_tolerance.c
+  next_readers.c
   pcr_alternatives.c
   pcr_changes.c
   pcr_entries.c

@@ -1,6 +1,7 @@
 /* earlier: compares the new rules with those of the current version, and withdraws as `secret withdraw` does. */
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "common/base/cleanup.h"
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
@@ -70,6 +71,8 @@ static bool must_open(const struct remote *r, const struct named *n, const struc
 int earlier_check_opens(struct remote *r, const struct named *n, struct document *current, const struct put_choices *c,
                         struct document *next, struct err *err)
 {
+    TRY(next_readers_check(r->shelf, current, &next->envelope, c->allows_outage, err));
+
     const bool is_required = must_open(r, n, current, c);
     if (c->allows_outage || current == NULL || (!is_required && closed_is_alike(&current->envelope, &next->envelope)))
         return 0;

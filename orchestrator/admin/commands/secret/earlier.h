@@ -22,7 +22,7 @@ bool earlier_is_withdrawn(const char *option); /* the value of --earlier, or NUL
 MUST_CHECK int earlier_check(const struct remote *r, const struct named *n, const struct document *current,
                              const struct put_choices *c, struct err *err);
 /* ERR_POLICY if no workload could open the signed version now, and it replaces one that opens, gives the secret other
- * rules or withdraws. c->allows_outage overrides that. */
+ * rules or withdraws. Also if a reader of `current` could not open it. c->allows_outage overrides both. */
 MUST_CHECK int earlier_check_opens(struct remote *r, const struct named *n, struct document *current,
                                    const struct put_choices *c, struct document *next, struct err *err);
 /* Withdraws the versions before `next`, which is stored, if the option says so. An error names the command that

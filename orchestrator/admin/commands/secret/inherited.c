@@ -3,7 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/cli/warnings.h"
@@ -88,29 +88,9 @@ static struct choice find_choice(const struct remote *r, const struct remote_sec
 
 /* ---- telling the user */
 
-static void add_other_reader(void *readers, const struct requester *who, enum admitted)
-{
-    if (who->kind != REQUESTER_ENROLLED && who->subject != NULL)
-        description_add(readers, ", ", "%s", access_subjects_name(who).text);
-    else if (who->kind != REQUESTER_ENROLLED)
-        description_add(readers, ", and by ", "any caller that meets the policy's factors");
-}
-
 static struct description describe_readers(const struct remote *r, const struct put_plan *plan)
 {
-    const struct envelope *templates = plan->inherits[PUT_RULE_WEAKEST] ? &plan->held.latest->envelope : NULL;
-    const struct admission_question q = {&plan->policy->policy, templates, plan->secret.name,
-                                         .root = shelf_root(r->shelf), .status = plan->status};
-    struct access_names names = {.count = 0};
-    const bool is_complete = readers_each_workload(&q, shelf_inventory(r->shelf), access_names_add_reader, &names);
-
-    struct description readers = access_names_describe(&names);
-    readers_each_other(&q, add_other_reader, &readers);
-    if (!is_complete)
-        description_add(&readers, ", and by ", "any caller that meets the policy's factors");
-    if (readers.text[0] == '\0')
-        description_add(&readers, "", "no workload that is enrolled now");
-    return readers;
+    return next_readers_describe(r->shelf, &plan->outline);
 }
 
 static void warn(const struct remote *r, const struct put_plan *plan, const char *choices,

@@ -19,8 +19,8 @@ struct named_options {
     OPTION_TEXT(type, o.key, "key", "KEY", "Use this key instead of the one that client.yaml names."), \
     OPTION_CONFIG(type, o.config), OPTION_JSON(type, o.json)
 #define NAMED_OUTAGE_ROW(type, flag) \
-    OPTION_FLAG(type, flag, "allow-outage", "Go on even if a version that opens would be replaced by one that " \
-                "does not, or if a pending change removes your key from the team.")
+    OPTION_FLAG(type, flag, "allow-outage", "Go on even if a reader of the current version could not open the " \
+                "next one, or if a pending change removes your key from the team.")
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 

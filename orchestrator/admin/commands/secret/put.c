@@ -363,7 +363,7 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, "
-    "a pending removal of your key needs --allow-outage, no workload could open the new version, or "
+    "a pending removal of your key needs --allow-outage, a present reader could not open the new version, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
     "stored, but too few nodes are up to open it, a change removes nodes that it needs, or the earlier versions are "
     "not withdrawn. 7 unknown: too few nodes confirmed it, but it may take effect.";

@@ -413,6 +413,18 @@ static int decide(struct remote *r, struct put_choices c, struct put_plan *plan,
     return choose_members(r, &c, plan, err);
 }
 
+static void make_outline(struct put_plan *plan)
+{
+    struct envelope *e = &plan->outline;
+    WORDS_COPY(e->secret_name, plan->secret.name);
+    WORDS_COPY(e->policy_name, plan->policy->name);
+
+    e->sharings = alloc_zeroed(plan->stage_count, sizeof(*e->sharings));
+    for (const struct seal_stage *s = plan->stages; s < plan->stages + plan->stage_count; s++)
+        if (envelope_sharing(e, s->template) == NULL)
+            WORDS_COPY(e->sharings[e->sharing_count++].template, s->template);
+}
+
 void put_plan_ask_early(struct remote *r, const char *name)
 {
     struct named n;
@@ -440,7 +452,9 @@ int put_plan_make(struct remote *r, const char *name, const struct put_choices *
     TRY(probe_nodes(r, plan, err));
     if (!choices->is_for_new_secrets)
         TRY(remote_secret_get_latest(r, n->owner, n->id, &plan->held, NULL, err));
-    return decide(r, *choices, plan, err);
+    TRY(decide(r, *choices, plan, err));
+    make_outline(plan);
+    return 0;
 }
 
 void put_plan_done(struct put_plan *plan)
@@ -448,6 +462,7 @@ void put_plan_done(struct put_plan *plan)
     document_unref(plan->policy);
     document_unref(plan->roster);
     document_unref(plan->status);
+    free(plan->outline.sharings);
     free(plan->is_up);
     free(plan->has_failed_token);
     free(plan->is_leaving);

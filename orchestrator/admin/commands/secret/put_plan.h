@@ -34,6 +34,7 @@ struct put_plan { /* a zeroed one is empty */
     name_text operation;
     struct seal_stage stages[STAGES_ALL_MAX];
     size_t stage_count;
+    struct envelope outline; /* has only the names of the secret, the policy and the templates, for next_readers.h */
 };
 
 /* Sends the reads of put_plan_make ahead, with the next remote_sync (remote_early.h). */

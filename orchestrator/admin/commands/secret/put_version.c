@@ -4,6 +4,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/join/attestation_source.h"
@@ -85,7 +86,12 @@ int put_version_check_rules(struct put *p, struct err *err)
 
     if (p->lifetime_ms != 0)
         p->choices.end_ms = lifetime_end_ms(cli_now_s_ms(), p->lifetime_ms);
-    return earlier_check(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, err);
+    TRY(earlier_check(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, err));
+
+    /* With the option, earlier_check_opens warns once the version is signed. */
+    if (p->choices.allows_outage)
+        return 0;
+    return next_readers_check(p->remote->shelf, p->plan.held.current, &p->plan.outline, false, err);
 }
 
 int put_version_check_value(struct put *p, struct err *err)

@@ -1,4 +1,5 @@
 /* restore_versions: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
@@ -29,7 +30,7 @@ static int check_next(const struct edit_job *j, struct closed *ret, struct err *
 
     const bool is_rollback = j->edit.kind == EDIT_ROLLBACK;
     if (j->allows_outage || !(is_outage || (is_rollback && ret->is_lasting)))
-        return 0;
+        return next_readers_check(j->remote->shelf, current, &next->envelope, j->allows_outage, err);
     return err_set(err, ERR_POLICY,
                    "nothing was %s: version %" PRIu64 " of '%s' cannot be opened, because %.400s. --allow-outage makes "
                    "it current anyway",
@@ -137,7 +138,7 @@ static const char notes[] =
     "\n" USER_KEY_HELP;
 static const char exit_codes[] =
     "0 done, 1 internal, 2 usage, no such version or nothing to undo, 3 it waits for the policy role (error "
-    "`approvals`), was refused, or the version cannot be opened, 4 too few nodes answer.";
+    "`approvals`), was refused, or a present reader could not open the version, 4 too few nodes answer.";
 
 static int run_restore(void *arguments, struct operands operands, struct err *err)
 {

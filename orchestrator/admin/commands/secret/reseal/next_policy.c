@@ -1,6 +1,7 @@
 /* next_policy: plans a put without options, and accepts it only if it leads to the fitted policy. */
 #include "orchestrator/admin/commands/secret/reseal/next_policy.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 
 bool next_policy_is_due(const struct document *policy, const struct envelope *e)
@@ -25,5 +26,7 @@ int next_policy_plan(struct put *p, const struct document *envelope, struct err 
 
     TRY(put_version_check_rules(p, err));
     TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
+    if (p->choices.allows_outage)
+        TRY(next_readers_check(p->remote->shelf, current, &p->plan.outline, true, err));
     return inherited_confirm(&p->notice.needs_answer, err);
 }

@@ -391,7 +391,7 @@ static const struct command_option options[] = {
     OPTION_LIST(struct given, documents, "documents", "FILE",
                 "In place of --config, once for each document: the root first, then the roster and status."),
     OPTION_FLAG(struct given, allows_outage, "allow-outage",
-                "Publish even if no workload could open it, or if a pending change removes your key."),
+                "Publish even if a present reader could not open it, or if a pending change removes your key."),
     ATTESTATION_ROW(struct given, attestations),
     LOADER_OFFLINE_ROW(struct given, is_offline),
     OPTION_CONFIG(struct given, config),
