@@ -147,6 +147,10 @@ GROUPS = {
         Row("InForce.step_2", "SHOWS_IN_FORCE", "HEADING in from_file", "False != True")]),
     "inherit": ("integration/teams/inherit_test.py", [
         Row("Inheritance.test_a_holder_inherits_no_policy", "WRITERS_CHOICE", 'self.assert_refused("shop/stripe"', EXIT_0)]),
+    "readers": ("integration/changes/readers_test.py", [
+        Row("Readers.step_1", "GUARD_READERS", "of frank closes", "is not in secrets"),
+        Row("Readers.step_2", "REMOVAL_WAITS", 'change["outages"], 0', "1 != 0"),
+        Row("Readers.step_4", "PUT_TAKES_READERS", 'stdin=b"moved=other"', EXIT_0)]),
     "joining": ("attacks/attack_joining.py", [
         Row("Joining.test_only_the_body_with_the_fingerprint", "JOIN_REQUEST_HASH", "fingerprint(unposted)", EXIT_0)]),
     "jwt": ("integration/jwt/verify_test.py", [

@@ -87,7 +87,7 @@ class EveryKind(TeamNodes):
         self.store("erin", "lab/former", b"by a former owner")
         for name in ("shop/returned", *(f"shop/moved-{number}" for number in range(ORDERS))):
             self.store("heidi", name, b"under the first policy")
-        self.store("heidi", "shop/returned", b"under the second", "--policy", "staging", "--earlier", "keep")
+        self.store("heidi", "shop/returned", b"under the second", "--policy", "staging", "--earlier", "keep", "--allow-outage")
 
         for path, content in FILES.items():
             (self.home("heidi") / "files" / path).parent.mkdir(parents=True, exist_ok=True)
@@ -147,14 +147,14 @@ class EveryKind(TeamNodes):
         """A node compares a writer's version with those that it has."""
         for number in range(ORDERS):
             name = f"shop/moved-{number}"
-            self.store("heidi", name, b"under the second", "--policy", "staging", "--earlier", "keep")
+            self.store("heidi", name, b"under the second", "--policy", "staging", "--earlier", "keep", "--allow-outage")
             self.store("ci", name, b"by the writer, under the second", "--policy", "staging")
 
         name = "shop/returned"
-        self.on("heidi", "secret", "rollback", name, 1)
+        self.on("heidi", "secret", "rollback", name, 1, "--allow-outage")
         good = self.store("ci", name, b"by the writer, under the first", "--earlier", "keep")
-        self.store("heidi", name, b"a mistake", "--policy", "staging", "--earlier", "keep")
-        self.on("heidi", "secret", "rollback", name, good)
+        self.store("heidi", name, b"a mistake", "--policy", "staging", "--earlier", "keep", "--allow-outage")
+        self.on("heidi", "secret", "rollback", name, good, "--allow-outage")
 
     # ---- what opens
 

@@ -8,7 +8,6 @@
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
-#include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -82,21 +81,9 @@ static bool add_revocations(const struct change *c, size_t first, size_t end, en
     return s->revocation_count > count;
 }
 
-/* Returns 1 for a workload that gets other keys, which ends change_devices_each. */
-static int is_replaced(void *, const struct device *before, const struct device *next)
-{
-    return before != NULL && next != NULL;
-}
-
-static bool replaces_workloads(const struct change_document *d)
-{
-    return d->next->type == DOCUMENT_INVENTORY && d->before != NULL &&
-           change_devices_each(d, is_replaced, NULL, NULL) == 1;
-}
-
 /* Other changes may have replaced the root or the inventory of the base, so the guard takes the live ones unless this
  * change has its own. Without all parts of its inventory, a reader is assumed to be in a missing one. */
-static void add_callers(const struct change *c, const struct change_document *d, struct guard_question *q,
+static void add_callers(const struct change *c, const struct change_document *d, const struct shelf *live,
                         struct guard_state *state)
 {
     if (d->next->type == DOCUMENT_ROOT)
@@ -105,10 +92,9 @@ static void add_callers(const struct change *c, const struct change_document *d,
         return;
 
     if (d->rows != NULL)
-        (void)!change_rows_verify(c, q->documents->shelf, &(struct err){});
-    shelf_share_parts(q->documents->shelf, d->next->parts);
+        (void)!change_rows_verify(c, live, &(struct err){});
+    shelf_share_parts(live, d->next->parts);
     state->inventory = d->next;
-    q->replaces_workloads |= replaces_workloads(d);
 }
 
 /* If `signatures` is NULL, all owners are expected to sign. */
@@ -135,7 +121,7 @@ static int ask(const struct change *c, const struct change_signatures *signature
     for (size_t i = 0; i < end - first; i++) {
         const struct change_phase *phase = &c->phases[first + i];
         for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++) {
-            add_callers(c, d, &whole, &state);
+            add_callers(c, d, q->documents->shelf, &state);
             if (d->next->type != DOCUMENT_POLICY)
                 continue;
             s->policies[state.policy_count++] =
@@ -294,7 +280,7 @@ static bool may_close_secrets(const struct change_document *d)
 {
     if (d->next->type == DOCUMENT_ROOT)
         return d->before != NULL && guard_root_admits_less(&d->before->root, &d->next->root);
-    return d->next->type == DOCUMENT_ROSTER || d->next->type == DOCUMENT_POLICY || replaces_workloads(d);
+    return d->next->type == DOCUMENT_ROSTER || d->next->type == DOCUMENT_POLICY;
 }
 
 bool change_guard_keeps_nodes(const struct change *c)

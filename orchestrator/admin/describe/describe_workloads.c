@@ -277,6 +277,19 @@ static void describe_step(const struct compared *both, const struct compared_pol
     }
 }
 
+/* No present workload may gain anything, although the policy stops asking for names. */
+static bool describe_later_workloads(const struct difference *d, const char *secrets, struct change_words *w)
+{
+    const struct device unnamed = {.id = "*", .ak_hash = {1}};
+    if (d->question[BEFORE].policy == NULL || admits(&d->question[BEFORE], &unnamed) ||
+        !admits(&d->question[AFTER], &unnamed))
+        return false;
+
+    change_words_add(w, WORDS_ACCESS, "Any workload that is enrolled later can open %s, by meeting its factors.",
+                     secrets);
+    return true;
+}
+
 static void describe_gains(const struct compared *both, const struct compared_policy *p, const struct difference *d,
                            struct change_words *w)
 {
@@ -298,7 +311,8 @@ static void describe_gains(const struct compared *both, const struct compared_po
     note_grants(p, p->prefixes[AFTER], &d->granted, w);
 
     const struct readers_versions versions = versions_of(d, secrets.text);
-    const bool is_opened = describe_readers_gains(&versions, w);
+    const bool admits_later = describe_later_workloads(d, secrets.text, w);
+    const bool is_opened = describe_readers_gains(&versions, w) || admits_later;
 
     /* Any edit of a policy may admit more, unless it takes workloads out. */
     w->gives_access |= gained_count > 0 || is_opened || (p->has_new_rules && d->lost.count == 0);

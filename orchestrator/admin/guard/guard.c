@@ -40,7 +40,7 @@ struct checking {
     struct guard_report *report;
     size_t last; /* the number of phases */
     bool has_new_nodes, has_new_policy;
-    bool has_new_callers; /* the root or the inventory may refuse somebody whom it has admitted */
+    bool refuses_certificates; /* the last root refuses some that the first one admits */
     struct guard_readers readers;
     /* After so many phases: while the nodes that the phase adds are starting, and once they serve. */
     struct impact_state during[GUARD_PHASES_MAX + 1], settled[GUARD_PHASES_MAX + 1];
@@ -85,9 +85,8 @@ static void find_callers(struct checking *k)
     r->before = side_of(k, q->before, q->revoking != NULL ? q->before.status : last.status);
     r->after = side_of(k, last, q->revoking != NULL ? q->revoking : last.status);
 
-    const bool has_new_root = r->before.root != r->after.root;
-    k->has_new_callers =
-        q->replaces_workloads || (has_new_root && guard_root_admits_less(&r->before.root->root, &r->after.root->root));
+    k->refuses_certificates =
+        r->before.root != r->after.root && guard_root_admits_less(&r->before.root->root, &r->after.root->root);
 }
 
 static int find_serving(struct checking *k, struct err *err)
@@ -126,7 +125,7 @@ static bool stops_more(const struct checking *k)
 
 static bool may_refuse(const struct checking *k)
 {
-    return k->has_new_nodes || k->has_new_policy || k->has_new_callers || stops_more(k);
+    return k->has_new_nodes || k->has_new_policy || k->refuses_certificates || stops_more(k);
 }
 
 /* ---- policies */
@@ -315,7 +314,7 @@ static enum guard_readers_effect effect_on_readers(struct checking *k, const str
     const struct guard_question *q = k->question;
     if (p == NULL || p->versions[0] == NULL || p->versions[k->last] == NULL || mutant("GUARD_READERS"))
         return READERS_REMAIN;
-    if (!p->is_new && !k->has_new_callers && q->revoking == NULL)
+    if (!p->is_new && !k->refuses_certificates && q->revoking == NULL)
         return READERS_REMAIN;
 
     const enum guard_readers_effect effect =
@@ -461,7 +460,7 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     const bool has_new_policy = p != NULL && p->is_new;
 
     note_owner(k, p, &d->envelope);
-    if (!has_new_policy && !k->has_new_nodes && !k->has_new_callers && !stops_more(k)) {
+    if (!has_new_policy && !k->has_new_nodes && !k->refuses_certificates && !stops_more(k)) {
         judge_revocation(k, p, v);
         return 0;
     }
@@ -535,7 +534,7 @@ static int check_version(void *arg, const struct stored_version *stored, struct 
 
 static bool concerns_all_policies(const struct checking *k)
 {
-    return k->has_new_nodes || k->has_new_callers || k->question->revoking != NULL ||
+    return k->has_new_nodes || k->refuses_certificates || k->question->revoking != NULL ||
            k->during[k->last].status->status.revocation_count > k->during[0].status->status.revocation_count;
 }
 

@@ -44,7 +44,6 @@ struct guard_question {             /* all borrowed; unused members are zero */
 
     bool counts_stops;       /* the revocations and halts in `after` can be findings; otherwise they count as given */
     bool keeps_removed;      /* a removed version must not close because a working node leaves */
-    bool replaces_workloads; /* the last inventory gives a workload other keys, and perhaps no TPM */
     bool skips_removals;     /* it does not look for the versions whose readers are removed by name */
     bool is_untrusted;       /* anybody may have written the new rosters, so no address in them is contacted */
     bool counts_failures;    /* the nodes are also asked for their links */

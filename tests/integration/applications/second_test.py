@@ -71,7 +71,7 @@ class SameOwner(Case):
         net.do("carol", "secret rm mail/shared --yes")
         self.assert_refused("remove web-2 --for mail/", *words)
         net.do("carol", "secret restore mail/shared")
-        net.put("mail/shared", "--policy mail --earlier keep")
+        net.put("mail/shared", "--policy mail --earlier keep --allow-outage")
         self.assert_refused("remove web-2 --for mail/", *words)
 
         net.do("carol", "secret withdraw mail/shared --before 2")

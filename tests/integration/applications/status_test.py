@@ -75,7 +75,7 @@ class Status(Case):
         net = self.net
         for policy, expected, words in (("carol", "warning", "mail/shared is under policy carol, which belongs to shop/*, so it opens for web-1"),
                                         ("mail", "ok", "shop/* and mail/* share policy carol, so web-1 can open")):
-            net.put("mail/shared", f"--policy {policy} --earlier keep")
+            net.put("mail/shared", f"--policy {policy} --earlier keep --allow-outage")
             [(state, text)] = self.findings("policy-shared", "secret-under-other-prefix")
             self.assertEqual(state, expected)
             self.assertIn(words, text)

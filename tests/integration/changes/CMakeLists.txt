@@ -1,4 +1,4 @@
-foreach(name access admit adopt defaults drift drop emergency everyday guard in_force keys members old_copy prompts rivals signing unseen)
+foreach(name access admit adopt defaults drift drop emergency everyday guard in_force keys members old_copy prompts readers rivals signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 foreach(name admit_fleet alone capacity conditions many_roots own_pcrs weakening) # limits and long runs

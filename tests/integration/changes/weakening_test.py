@@ -57,9 +57,15 @@ describe_holder describe_member describe_roster describe_step describe_teams lis
 # No case here has these kinds, most of which need forged documents, failures or other hardware. Each is cut after 60 characters.
 OTHER_KINDS = """
 %s can %s open %s.
+%s can no longer open %s%s%s.
+%s can now open %s%s.
+%s can now open %s.
+%s can still open %s.
+%s cannot open %s any more, even with %s.
+%s cannot open %s unless it is enrolled or has a certificate
+%s. Such a caller cannot open %s.
 %s: %.*s.
 All versions of %s %s that only the status withdraws can be
-Callers that are not enrolled can no longer open %s.
 Callers that are not enrolled keep the former owner's key in
 Every log continues after a gap, without its earlier entries
 More people than these can read or destroy a secret alone.
@@ -71,10 +77,12 @@ Node %s no longer has a key attestation.
 Node %s uses the same device as %s, so no secret can be seal
 Policy %s admits the PCR values of %.128s, which %s refused
 Policy %s passes from %s* to %s*, so %s can open each new se
+Readers are no longer limited to the secrets below their own
+Readers are now limited to the secrets below their own name
 Revocations, halts, changes and removals of secrets since %s
 The %s is valid for %u days instead of %u.
 The %s no longer expires after %u days.
-The TPM check does not protect policy %s, because it admits
+The TPM check does not protect %s, because it admits a fleet
 The change keeps %zu document%s by %s, which could not be ch
 The change keeps %zu document%s that no node has now, and th
 The change keeps versions by %s that only one node has, of %

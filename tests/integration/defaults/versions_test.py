@@ -43,13 +43,13 @@ class Versions(unittest.TestCase):
         self.assertFalse(refused.code == 0 and self.opens("web-1", name, "--version", 1), "the put has succeeded, and web-1 still reads the value")
         self.assertEqual((self.opens("web-1", name), self.opens("stage-1", name)), ("same", None))
 
-        w.put("frank", name, "same", "--policy", "staging", *re.search(r"--earlier withdraw", refused.err)[0].split())
+        w.put("frank", name, "same", "--policy", "staging", "--allow-outage", *re.search(r"--earlier withdraw", refused.err)[0].split())
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), (None, "same"))
 
     def test_earlier_versions_can_be_kept_and_a_repeated_command_withdraws_them(self):
         w, name = self.w, "shop/data-key"
         w.put("frank", name, "old", "--policy", "frank")
-        w.put("frank", name, "new", "--policy", "staging", "--earlier", "keep")  # which is what an interrupted withdrawal leaves
+        w.put("frank", name, "new", "--policy", "staging", "--earlier", "keep", "--allow-outage")  # which is what an interrupted withdrawal leaves
         w.put("frank", name, "newer")
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), ("old", "newer"))
 
@@ -81,7 +81,7 @@ class Versions(unittest.TestCase):
         w.on(*command, stdin=b"A=1\nB=2\n", code=None)
         self.assertEqual((self.opens("stage-1", "shop/app/a"), self.opens("web-1", "shop/app/b")), (None, "old"))
 
-        w.on(*command, "--earlier", "withdraw", stdin=b"A=1\nB=2\n")
+        w.on(*command, "--earlier", "withdraw", "--allow-outage", stdin=b"A=1\nB=2\n")
         self.assertEqual((self.opens("stage-1", "shop/app/a"), self.opens("stage-1", "shop/app/b")), ("1", "2"))
         self.assertIsNone(self.opens("web-1", "shop/app/b", "--version", 1))
 
@@ -93,7 +93,7 @@ class Versions(unittest.TestCase):
         w.on(*command, stdin=b"new", code=None)
         self.assertEqual(self.opens("web-1", name), "old")
 
-        w.on(*command, "--earlier", "withdraw", stdin=b"new")
+        w.on(*command, "--earlier", "withdraw", "--allow-outage", stdin=b"new")
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), (None, "new"))
 
     def seal_command(self, stored, *target):
@@ -161,7 +161,7 @@ class Versions(unittest.TestCase):
             w.put("frank", name, value, "--policy", "frank")
         self.assertEqual(self.weaker(name), [])
 
-        self.move("frank", name, "third", "--policy", "staging")
+        self.move("frank", name, "third", "--policy", "staging", "--allow-outage")
         self.move("frank", name, "fourth", "--expires", "1d")
         self.assertEqual((self.opens("web-1", name), self.opens("web-1", name, "--version", 1)), (None, "first"))
         self.assertEqual(self.weaker(name), [([3], ["expires"], ["stage-1"]), ([2, 1], ["policy", "expires"], ["web-1"])])
@@ -201,8 +201,8 @@ class Versions(unittest.TestCase):
     def test_a_put_after_a_rollback_does_not_return_to_another_policy(self):
         w, name = self.w, "shop/rolled-back"
         w.put("frank", name, "first", "--policy", "staging")
-        self.move("frank", name, "second", "--policy", "frank")
-        w.on("frank", "secret", "rollback", name, 1)
+        self.move("frank", name, "second", "--policy", "frank", "--allow-outage")
+        w.on("frank", "secret", "rollback", name, 1, "--allow-outage")
         w.put("frank", name, "third", code=None)
         self.assertEqual(self.opens("stage-1", name), "first")
 
@@ -260,7 +260,7 @@ class Versions(unittest.TestCase):
 
         w.on("frank", "secret", "restore", name, "--adopt", 2, code=None)
         self.assertEqual(self.opens("web-1", name), "old")
-        w.on("frank", "secret", "restore", name, "--adopt", 2, "--earlier", "withdraw")
+        w.on("frank", "secret", "restore", name, "--adopt", 2, "--earlier", "withdraw", "--allow-outage")
         self.assertEqual((self.opens("web-1", name, "--version", 1), self.opens("stage-1", name)), (None, "new"))
         self.assertEqual(self.history(name)["versions"][0]["expires"], end)
 

@@ -29,7 +29,7 @@ class Member(Client):
         return self.w.on(self.who, *arguments, **how)
 
     def put_under(self, name, policy=None):
-        put = self.put(name, *(["--policy", policy, "--earlier", "keep"] if policy else []))
+        put = self.put(name, *(["--policy", policy, "--earlier", "keep", "--allow-outage"] if policy else []))
         shown = re.search(r"--policy (\w+) \(chosen by", put.said)
         put.signer, put.policy = self.who, policy or (shown[1] if shown else "")
 

@@ -387,7 +387,8 @@ def roll_back(people, stored):
     record = people.record
     require(versions := [version for version in record.versions[stored] if version is not record.current[stored]])
     before, after = record.policy_of(stored), record.policies[versions[0].policy]
-    done = people.do(people.random.choice(record.staying(before.prefix)), f"secret rollback {stored} {versions[0].number}")
+    command = f"secret rollback {stored} {versions[0].number}{record.outage_option(stored, versions[0].policy)}"
+    done = people.do(people.random.choice(record.staying(before.prefix)), command)
     record.current[stored] = versions[0]
     if NEEDED_NODES[after.node_count] < NEEDED_NODES[before.node_count]:
         assert f"old policy {versions[0].policy}" in done.err, f"the value returns to a weaker policy without a warning:\n{done.out}{done.err}"

@@ -163,7 +163,7 @@ class People(Follower):
         record, value = self.record, f"value {next(self.numbers)}"
         rules = record.policies[policy]
         who = self.random.choice(record.staying(rules.prefix))
-        command = f"secret put {secret} {options or f'--policy {policy}' * (rules.kind == 'further')}"
+        command = f"secret put {secret} {options or f'--policy {policy}' * (rules.kind == 'further')}{record.outage_option(secret, policy)}"
         done = self.net.do(who, command, stdin=value.encode(), code=None)
         if done.code == 2 and "--policy" in done.err:
             has_choice = any(other.kind in ("further", "ended") for other in record.policies.values())

@@ -141,6 +141,14 @@ class Record:
             return set(self.machines)
         return {workload for workload, kernel in self.policies[policy].kernels.items() if kernel == self.kernels[workload]}
 
+    def outage_option(self, secret, policy):
+        """Returns the option that a command needs if it makes a version under this policy current."""
+        if secret not in self.current or self.current[secret].policy == policy:
+            return ""
+        had, has = (self.policies[name].kernels.keys() - self.revoked for name in (self.current[secret].policy, policy))
+        loses_fleet = self.policy_of(secret).is_fleet and not self.policies[policy].is_fleet
+        return " --allow-outage" if had - has or loses_fleet else ""
+
     def withdraw(self, secret):
         self.hidden.setdefault(secret, []).extend(version for version in self.versions[secret] if version is not self.current[secret])
         self.versions[secret] = [self.current[secret]]

@@ -93,6 +93,7 @@ class Policies(Case):
         dba = re.search(r'"year.example/owner/dba[^"]*", ', self.policy.read_text())[0]
         texts = {"not an owner": next_version_text(self.policy, (dba, "")),
                  "does not list operation": next_version_text(self.policy, ("[unlock]", "[other]")),
+                 "below no caller's name": next_version_text(self.policy, ("{device: enrolled}", "{own_secrets: {prefix: shop/}}")),
                  f"{wording.REQUIRES_AT_LEAST} 2": next_version_text(self.policy, ("final, need: 1", "final, need: 2"))}
         for why, text in texts.items():
             shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.policy)

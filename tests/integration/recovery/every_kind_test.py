@@ -187,7 +187,7 @@ class Everything(unittest.TestCase):
         for name, version in (("shop/late", 2), ("shop/planted", 1)):
             w.on("heidi", "secret", "restore", name, "--adopt", version)
             self.assert_opens("web-1", name, version)
-        w.on("heidi", "secret", "restore", "shop/held", "--adopt", 2, "--earlier", "withdraw")
+        w.on("heidi", "secret", "restore", "shop/held", "--adopt", 2, "--earlier", "withdraw", "--allow-outage")
         self.assert_opens("stage-1", "shop/held", 2)
 
         for name in ("shop/removed", "shop/withdrawn"):

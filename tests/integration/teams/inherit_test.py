@@ -109,7 +109,7 @@ class Inheritance(unittest.TestCase):
         w = self.w
         for name, policy in (("shop/moved", "staging"), ("shop/stayed", "frank")):
             w.put("heidi", name, "first", "--policy", "frank")
-            w.put("frank", name, "junk", "--policy", policy, "--earlier", "keep")
+            w.put("frank", name, "junk", "--policy", policy, "--earlier", "keep", "--allow-outage")
             w.put("ci", name, "rotated")
 
         self.addCleanup(setattr, w, "described", copy.deepcopy(w.described))
@@ -122,7 +122,7 @@ class Inheritance(unittest.TestCase):
     def test_another_holders_choice_needs_the_option_once_and_warns_a_writer(self):
         w = self.w
         w.put("ci", "shop/db", "first", "--policy", "frank")
-        w.put("frank", "shop/db", "junk", "--policy", "staging", "--earlier", "keep")
+        w.put("frank", "shop/db", "junk", "--policy", "staging", "--earlier", "keep", "--allow-outage")
         (warning,) = json.loads(w.put("ci", "shop/db", "rotated", "--json").err)["warnings"]
         self.assertRegex(warning, r"--policy staging \(chosen by \S*frank\)\. It can be opened by stage-1\.")
         self.assert_refused("shop/db", asks_for=["--policy"])
@@ -143,8 +143,8 @@ class Inheritance(unittest.TestCase):
     def test_a_writer_follows_a_rollback_to_another_policy(self):
         w = self.w
         w.put("heidi", "shop/back", "first", "--policy", "staging")
-        w.put("heidi", "shop/back", "second", "--policy", "frank", "--earlier", "keep")
-        w.on("frank", "secret", "rollback", "shop/back", 1)
+        w.put("heidi", "shop/back", "second", "--policy", "frank", "--earlier", "keep", "--allow-outage")
+        w.on("frank", "secret", "rollback", "shop/back", 1, "--allow-outage")
         self.assert_refused("shop/back", asks_for=["--policy"])  # Heidi's last choice was another one
 
         w.put("ci", "shop/back", "third", "--policy", "frank", code=3)
@@ -164,7 +164,7 @@ class Inheritance(unittest.TestCase):
         (w.home("heidi") / "value").write_text("by heidi")
         terminal = self.on_terminal("heidi", "enfilade", "secret", "put", "shop/asked", "--from", w.home("heidi") / "value")
         terminal.shows(r"web-1.*\n" + QUESTION)
-        w.put("frank", "shop/asked", "junk", "--policy", "staging", "--earlier", "keep")
+        w.put("frank", "shop/asked", "junk", "--policy", "staging", "--earlier", "keep", "--allow-outage")
         time.sleep(PLAN_FRESH_S)
         terminal.types("y\n")
         terminal.shows(r"stage-1.*\n" + QUESTION)
@@ -182,7 +182,7 @@ class Inheritance(unittest.TestCase):
         self.assertIn("--policy staging", w.on("heidi", "secret", "import", "shop/app/", file, "--replace", code=2).err)
         self.assertEqual(w.get("shop/app/a"), "first")
 
-        w.put("frank", "shop/app/c", "second", "--policy", "frank", "--earlier", "keep")
+        w.put("frank", "shop/app/c", "second", "--policy", "frank", "--earlier", "keep", "--allow-outage")
         terminal = self.on_terminal("heidi", "enfilade", "secret", "import", "shop/app/", file, "--replace")
         terminal.shows(QUESTION)
         terminal.types("y\n")
@@ -194,7 +194,7 @@ class Inheritance(unittest.TestCase):
 
         self.assertEqual(self.bridge_key("ci", "shop/vault", "--policy", "staging").code, 0)
         self.assertEqual((self.bridge_key("heidi", "shop/vault").code, policies()), (2, ["staging"] * 2))
-        for options, code in (((), 2), (("--earlier", "withdraw"), 2), (("--earlier", "keep"), 0)):
+        for options, code in (((), 2), (("--earlier", "withdraw"), 2), (("--earlier", "keep"), 3), (("--earlier", "keep", "--allow-outage"), 0)):
             self.assertEqual(self.bridge_key("frank", "shop/vault", "--policy", "frank", *options).code, code)
 
         terminal = self.on_terminal("heidi", "enfilade-bridge", "key", "shop/vault")

@@ -50,7 +50,7 @@ prints mail-smtp open mail/smtp --wait=90s --config workloads/web-2/client.yaml
 agree add --team mail/=carol --workloads mail-1 --for mail/ --weaker-evidence mail-1
 both_open_their_own
 refused_with 'could still open mail/smtp' alice remove web-1 --for mail/
-as carol secret put mail/smtp --policy mail --earlier keep --from value
+as carol secret put mail/smtp --policy mail --earlier keep --allow-outage --from value
 as carol secret withdraw mail/smtp --before 3
 agree remove mail-1 --for shop/
 both_open_their_own

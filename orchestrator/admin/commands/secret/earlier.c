@@ -61,6 +61,14 @@ int earlier_check(const struct remote *r, const struct named *n, const struct do
                    is_writer ? "an owner adds" : "add");
 }
 
+int earlier_check_readers(const struct remote *r, const struct named *n, const struct document *current,
+                          const struct put_choices *c, const struct envelope *next, struct err *err)
+{
+    if (current != NULL && n->by.role == TEAM_WRITER && is_beyond_writer(&current->envelope, *c))
+        return 0;
+    return next_readers_check(r->shelf, current, next, c->allows_outage, err);
+}
+
 static bool must_open(const struct remote *r, const struct named *n, const struct document *current,
                       const struct put_choices *c)
 {
@@ -71,7 +79,7 @@ static bool must_open(const struct remote *r, const struct named *n, const struc
 int earlier_check_opens(struct remote *r, const struct named *n, struct document *current, const struct put_choices *c,
                         struct document *next, struct err *err)
 {
-    TRY(next_readers_check(r->shelf, current, &next->envelope, c->allows_outage, err));
+    TRY(earlier_check_readers(r, n, current, c, &next->envelope, err));
 
     const bool is_required = must_open(r, n, current, c);
     if (c->allows_outage || current == NULL || (!is_required && closed_is_alike(&current->envelope, &next->envelope)))

@@ -21,6 +21,9 @@ bool earlier_is_withdrawn(const char *option); /* the value of --earlier, or NUL
  * withdraw. */
 MUST_CHECK int earlier_check(const struct remote *r, const struct named *n, const struct document *current,
                              const struct put_choices *c, struct err *err);
+/* Calls next_readers_check, unless no option could make the nodes accept this version from a writer. */
+MUST_CHECK int earlier_check_readers(const struct remote *r, const struct named *n, const struct document *current,
+                                     const struct put_choices *c, const struct envelope *next, struct err *err);
 /* ERR_POLICY if no workload could open the signed version now, and it replaces one that opens, gives the secret other
  * rules or withdraws. Also if a reader of `current` could not open it. c->allows_outage overrides both. */
 MUST_CHECK int earlier_check_opens(struct remote *r, const struct named *n, struct document *current,

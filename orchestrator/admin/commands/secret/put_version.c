@@ -4,7 +4,6 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
-#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/join/attestation_source.h"
@@ -91,7 +90,7 @@ int put_version_check_rules(struct put *p, struct err *err)
     /* With the option, earlier_check_opens warns once the version is signed. */
     if (p->choices.allows_outage)
         return 0;
-    return next_readers_check(p->remote->shelf, p->plan.held.current, &p->plan.outline, false, err);
+    return earlier_check_readers(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, &p->plan.outline, err);
 }
 
 int put_version_check_value(struct put *p, struct err *err)

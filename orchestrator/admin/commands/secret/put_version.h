@@ -53,7 +53,7 @@ MUST_CHECK int put_version_check_condition(struct put *p, struct err *err);
 /* ERR_STALE if the secret has no current version, but one that is set aside and that `expected` does not name. */
 MUST_CHECK int put_version_check_set_aside(struct put *p, const struct remote_secret *held, struct err *err);
 /* Makes the checks that need no value: own_removal_check, inherited_check, earlier_check and
- * next_readers_check. ERR_USAGE if the plan is unclear. */
+ * earlier_check_readers. ERR_USAGE if the plan is unclear. */
 MUST_CHECK int put_version_check_rules(struct put *p, struct err *err);
 /* Calls put_version_check_rules. Also ERR_USAGE if storing the value would lose a key of the bridge. */
 MUST_CHECK int put_version_check_value(struct put *p, struct err *err);
