@@ -79,7 +79,7 @@ bool describe_readers_gains(const struct readers_versions *v, struct change_word
 {
     struct comparison k = {v, w, is_only_divided(v->before.policy, v->after.policy)};
     if (k.has_gain)
-        change_words_add(w, WORDS_ACCESS, "Readers are no longer limited to the secrets below their own name in %s.",
+        change_words_add(w, WORDS_ACCESS, "The readers of %s are no longer limited to what is below their own name.",
                          v->secrets);
 
     if (v->after.policy != NULL)
@@ -123,7 +123,7 @@ static void describe_loss(void *comparison, const struct requester *who, enum ad
 void describe_readers_losses(const struct readers_versions *v, struct change_words *w)
 {
     if (is_only_divided(v->after.policy, v->before.policy))
-        change_words_add(w, WORDS_ACCESS, "Readers are now limited to the secrets below their own name in %s.",
+        change_words_add(w, WORDS_ACCESS, "The readers of %s are now limited to what is below their own name.",
                          v->secrets);
 
     if (v->before.policy != NULL)

@@ -144,7 +144,7 @@ static enum guard_readers_effect judge(struct guard_readers *g, const struct pol
     const bool are_all_revoked = readers_check(&j.before, &g->before.search, &(struct err){}) != 0;
     if (!are_all_revoked && keeps_named_reader(&j)) {
         (void)err_set(ret_why, cause.code, "nobody could open it under policy %s, because %s", after->name,
-                      cause.code == ERR_NOT_FOUND ? "no enrolled workload meets its conditions" : cause.text);
+                      cause.code == ERR_NOT_FOUND ? "none of its readers meets the conditions" : cause.text);
         return READERS_LOCKED_OUT;
     }
 

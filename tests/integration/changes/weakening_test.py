@@ -76,8 +76,6 @@ Node %s no longer has a key attestation.
 Node %s uses the same device as %s, so no secret can be seal
 Policy %s admits the PCR values of %.128s, which %s refused
 Policy %s passes from %s* to %s*, so %s can open each new se
-Readers are no longer limited to the secrets below their own
-Readers are now limited to the secrets below their own name
 Revocations, halts, changes and removals of secrets since %s
 The %s is valid for %u days instead of %u.
 The %s no longer expires after %u days.
@@ -90,6 +88,8 @@ The key attestation of node %s ends at the root %s, which a
 The policy's callers that are not enrolled can %s open %s.
 The quota counts twice until policy %s is removed, because e
 The quota of policy %s allows up to %u openings instead of %
+The readers of %s are no longer limited to what is below the
+The readers of %s are now limited to what is below their own
 The root omits a reset of the clock, so a proof could hide w
 The roster %s.
 The status has changed since this was planned. The signer se
