@@ -8,8 +8,8 @@ import ssl
 import unittest
 
 import yaml
-from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 import wording
 from changes import VALUE, Case
@@ -18,7 +18,7 @@ from story import story
 from world import until
 
 SUBJECT = "repo:example/shop:ref:refs/heads/main"
-ISSUER_KEY = ec.generate_private_key(ec.SECP256R1()).public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+ISSUER_KEY = ec.generate_private_key(ec.SECP256R1()).public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 OWN_SECRETS = {"own_secrets": {"prefix": "shop/"}}
 TPM = {"evidence": {"format": "tpm2", "pcrs": [{"index": "7", "values": ["00" * 32]}]}}
 
@@ -27,8 +27,8 @@ def names(*patterns):
     return {"device_name": {"patterns": list(patterns)}}
 
 
-def token(subject=SUBJECT):
-    return {"evidence": {"format": "jwt", "issuer": ["https://issuer.example"], "subject": [subject], "keys": [base64.b64encode(ISSUER_KEY).decode()]}}
+def token():
+    return {"evidence": {"format": "jwt", "issuer": ["https://ci.example"], "subject": [SUBJECT], "keys": [base64.b64encode(ISSUER_KEY).decode()]}}
 
 
 POLICIES = {"frank": names("web-1", "web-2"), "second": names("web-2"), "pattern": names("web-*"), "job": token(), "late": names("web-1")}
