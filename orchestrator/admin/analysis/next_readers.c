@@ -11,8 +11,9 @@
 #include <ctype.h>
 
 struct listing {
+    const struct admission_question *question;
     const struct admission_question *except; /* NULL, or leaves out those whom this admits */
-    struct access_names workloads;
+    struct access_names workloads, without_token;
     struct description others;
 };
 
@@ -26,6 +27,10 @@ static struct admission_question question_of(const struct shelf *s, const struct
 static void add_reader(void *listing, const struct requester *who, enum admitted)
 {
     struct listing *l = listing;
+    if (l->except != NULL && who->device != NULL && access_workloads_needs_token(l->except, who->device) &&
+        !access_workloads_needs_token(l->question, who->device))
+        access_names_add(&l->without_token, who->device->id);
+
     const bool is_no_reader = who->device == NULL && who->kind == REQUESTER_ENROLLED;
     if (is_no_reader || (l->except != NULL && admission_of(l->except, who, NULL) != ADMITTED_NO))
         return;
@@ -44,13 +49,15 @@ static void add_reader(void *listing, const struct requester *who, enum admitted
 static struct description list_readers(const struct shelf *s, const struct admission_question *q,
                                        const struct admission_question *except)
 {
-    struct listing l = {.except = except};
+    struct listing l = {.question = q, .except = except};
     const bool is_complete = readers_each_workload(q, shelf_inventory(s), add_reader, &l);
     readers_each_other(q, add_reader, &l);
     if (!is_complete)
         description_add(&l.others, " and ", "workloads in a part of the inventory that this machine lacks");
 
     struct description text = access_names_describe(&l.workloads);
+    if (l.without_token.count > 0)
+        description_add(&text, " and ", "%s without a token", access_names_describe(&l.without_token).text);
     if (l.others.text[0] != '\0')
         description_add(&text, " and ", "%s", l.others.text);
     return text;

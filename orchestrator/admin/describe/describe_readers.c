@@ -146,26 +146,29 @@ static void add_patterns(const struct policy *p, json_t *to)
     }
 }
 
+enum standing { REFUSED, WITH_TOKEN, ALONE, STANDINGS };
+
 /* No real name has a star, so a pattern that stands in for a name is admitted only if all its workloads are. */
-static bool admits_pattern(const struct admission_question *q, const char *pattern)
+static enum standing standing_of(const struct admission_question *q, const char *pattern)
 {
     struct device d = {.ak_hash = {1}};
     WORDS_COPY(d.id, pattern);
-    return q->policy != NULL && admission_may_open(q, &d);
+    if (q->policy == NULL || !admission_may_open(q, &d))
+        return REFUSED;
+    return access_workloads_needs_token(q, &d) ? WITH_TOKEN : ALONE;
 }
 
-/* Lists the names and patterns that `own` admits and `other` does not, or with `is_shared` those that both admit. */
-static json_t *list_workloads(const struct admission_question *own, const struct admission_question *other,
-                              bool is_shared)
+/* Lists the names and patterns that have these standings before and after. */
+static json_t *list_workloads(const struct readers_versions *v, enum standing before, enum standing after)
 {
     json_auto_t *all = json_pack("{sb}", ANY_WORKLOAD, true);
-    add_patterns(own->policy, all);
-    add_patterns(other->policy, all);
+    add_patterns(v->before.policy, all);
+    add_patterns(v->after.policy, all);
 
     json_t *found = json_object();
     for (EACH_MEMBER(i, all)) {
         const char *pattern = json_object_iter_key(i);
-        if (admits_pattern(own, pattern) && admits_pattern(other, pattern) == is_shared)
+        if (standing_of(&v->before, pattern) == before && standing_of(&v->after, pattern) == after)
             (void)json_object_set(found, pattern, json_true());
     }
     return found;
@@ -186,23 +189,37 @@ static json_t *name_workloads(json_t *workloads)
     return change_words_list(workloads, " and ");
 }
 
+/* Returns whether there is a workload with these standings. */
+static bool describe_group(const struct readers_versions *v, enum standing before, enum standing after,
+                           struct change_words *w)
+{
+    json_auto_t *group = list_workloads(v, before, after);
+    if (json_object_size(group) == 0)
+        return false;
+
+    json_auto_t *kept = after < before && has_pattern(group) ? list_workloads(v, before, before) : json_object();
+    json_auto_t *names = name_workloads(group), *keepers = name_workloads(kept);
+    const char *token = before != REFUSED && after != REFUSED ? " without a token" : "";
+    if (before == REFUSED && after == WITH_TOKEN)
+        token = ", but only with a token that the policy accepts";
+
+    if (names == NULL || keepers == NULL)
+        w->lines[WORDS_ACCESS].failed = true;
+    else
+        change_words_add(w, WORDS_ACCESS, "%s can %s open %s%s%s%s.", json_string_value(names),
+                         after > before ? "now" : "no longer", v->secrets, token,
+                         json_object_size(kept) > 0 ? ". It stays open for " : "", json_string_value(keepers));
+    return true;
+}
+
 static bool describe_workload_names(const struct readers_versions *v, struct change_words *w)
 {
-    json_auto_t *gained = list_workloads(&v->after, &v->before, false);
-    json_auto_t *lost = list_workloads(&v->before, &v->after, false);
-    json_auto_t *kept = has_pattern(lost) ? list_workloads(&v->after, &v->before, true) : json_object();
-    json_auto_t *gainers = name_workloads(gained), *losers = name_workloads(lost), *keepers = name_workloads(kept);
-    if (gainers == NULL || losers == NULL || keepers == NULL) {
-        w->lines[WORDS_ACCESS].failed = true;
-        return true;
-    }
-
-    if (json_object_size(gained) > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can now open %s.", json_string_value(gainers), v->secrets);
-    if (json_object_size(lost) > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s%s.", json_string_value(losers), v->secrets,
-                         json_object_size(kept) > 0 ? ". It stays open for " : "", json_string_value(keepers));
-    return json_object_size(gained) > 0;
+    bool has_gain = false;
+    for (enum standing before = REFUSED; before < STANDINGS; before++)
+        for (enum standing after = REFUSED; after < STANDINGS; after++)
+            if (before != after && describe_group(v, before, after, w))
+                has_gain |= after > before;
+    return has_gain;
 }
 
 bool describe_readers(const struct readers_versions *v, struct change_words *w)

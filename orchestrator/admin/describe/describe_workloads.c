@@ -25,16 +25,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_OTHER_PCRS, GAINS };
+enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_WITH_TOKEN, GAIN_NO_TOKEN, GAIN_OTHER_PCRS, GAINS };
 
 struct difference {                            /* the workloads of one policy */
     struct admission_question question[SIDES]; /* without a policy where none is in force */
     bool has_unenrolled[SIDES];
     bool concerns_all; /* a workload can gain or lose access although its row and its revocation stay the same */
     struct access_names gained[GAINS], lost;
-    struct access_names kept;     /* listed only if the policy's prefixes change */
-    struct access_names granted;  /* of `gained`: those that are admitted because they are enrolled */
-    struct access_names enrolled; /* of `gained`: those that were enrolled before */
+    struct access_names need_token; /* they were admitted without one */
+    size_t carried_count;           /* of `gained`: those that a new policy takes over from its prefix's former one */
+    struct access_names kept;       /* listed only if the policy's prefixes change */
+    struct access_names granted;    /* of `gained`: those that are admitted because they are enrolled */
+    struct access_names enrolled;   /* of `gained`: those that were enrolled before */
 };
 
 struct comparison {
@@ -64,6 +66,20 @@ static enum gain gain_of(bool is_named, enum admitted match)
     return match == ADMITTED_YES ? GAIN_NAMED : GAIN_UNMEASURED;
 }
 
+/* A fitted policy has the workloads of the one that it replaces, so it gives nobody a further prefix. */
+static bool is_carried_over(const struct compared *both, const struct compared_policy *p, const struct device *d)
+{
+    const struct policy_prefix claim = policy_prefix_of(p->version[AFTER]);
+    if (p->version[BEFORE] != NULL || !claim.is_claimed)
+        return false;
+
+    const struct document *former = prefix_policies_own_of(&both->in_force[BEFORE], claim.text);
+    if (former == NULL)
+        return false;
+    const struct admission_question q = access_workloads_question(&both->network[BEFORE], &former->policy, NULL);
+    return admission_may_open(&q, d);
+}
+
 static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *d, bool was_enrolled)
 {
     const struct document *policy = p->version[AFTER];
@@ -72,7 +88,9 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
     const enum admitted match = has_source ? ADMITTED_YES : describe_pcrs_match(&k->requests, policy, d);
 
     struct difference *to = &k->differences[p - k->both->policies];
-    access_names_add(&to->gained[gain_of(is_named, match)], d->id);
+    const bool needs_token = match != ADMITTED_NO && access_workloads_needs_token(&to->question[AFTER], d);
+    access_names_add(&to->gained[needs_token ? GAIN_WITH_TOKEN : gain_of(is_named, match)], d->id);
+    to->carried_count += was_enrolled && is_carried_over(k->both, p, d);
     if (match == ADMITTED_NO)
         return;
 
@@ -80,6 +98,13 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
         access_names_add(&to->granted, d->id);
     if (was_enrolled)
         access_names_add(&to->enrolled, d->id);
+}
+
+static void compare_tokens(struct difference *to, const struct device *before, const struct device *after)
+{
+    const bool needed_token = access_workloads_needs_token(&to->question[BEFORE], before);
+    if (needed_token != access_workloads_needs_token(&to->question[AFTER], after))
+        access_names_add(needed_token ? &to->gained[GAIN_NO_TOKEN] : &to->need_token, after->id);
 }
 
 static bool has_other_prefixes(const struct compared_policy *p)
@@ -119,6 +144,8 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         const bool was = admits(&d->question[BEFORE], before);
         const bool is = admits(&d->question[AFTER], after);
         is_used |= is;
+        if (was && is)
+            compare_tokens(d, before, after);
         if (was)
             access_names_add(is ? &d->kept : &d->lost, name);
         else if (is)
@@ -299,6 +326,8 @@ static void describe_gains(const struct compared *both, const struct compared_po
         [GAIN_NAMED] = {"can now open", ""},
         [GAIN_UNMEASURED] = {"may open", ", but only with evidence that the policy accepts"},
         [GAIN_UNNAMED] = {"can now open", ", by meeting its factors"},
+        [GAIN_WITH_TOKEN] = {"can now open", ", but only with a token that the policy accepts"},
+        [GAIN_NO_TOKEN] = {"can now open", " without a token"},
         [GAIN_OTHER_PCRS] = {"will be refused access to", ", which requires other PCR values than those enrolled"},
     };
     size_t gained_count = 0; /* with the refused ones, because they may boot other software */
@@ -320,7 +349,7 @@ static void describe_gains(const struct compared *both, const struct compared_po
     /* The first change has no earlier state to weaken. */
     const bool is_expected = w->is_grouped && both->change->base_root->root.is_founding;
     const size_t typed_count = is_expected ? d->gained[GAIN_NAMED].count + d->gained[GAIN_UNMEASURED].count : 0;
-    if (gained_count > typed_count || is_opened)
+    if (gained_count > typed_count + d->carried_count || is_opened)
         change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
     if (p->has_new_rules && policy_devices_admits_nobody(p->version[AFTER]))
         change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
@@ -333,6 +362,9 @@ static void describe_losses(const struct compared_policy *p, const struct differ
     if (d->lost.count > 0)
         change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s.", access_names_describe(&d->lost).text,
                          secrets.text, is_old ? ", as far as values are still under that old policy" : "");
+    if (d->need_token.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s without a token.",
+                         access_names_describe(&d->need_token).text, secrets.text);
 
     const struct readers_versions versions = versions_of(d, secrets.text);
     describe_readers_losses(&versions, w);

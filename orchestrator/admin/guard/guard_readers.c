@@ -130,6 +130,22 @@ static int check_after(struct judging *j, struct err *err)
     return err_set(err, j->guest_refusal.code, "%s", j->guest_refusal.text);
 }
 
+static bool is_no_token(const struct factor *leaf, const void *)
+{
+    return evidence_of(leaf) == NULL || evidence_of(leaf)->subject != OF_CALLER;
+}
+
+/* A workload that the policy admits together with a token counts as a reader. But one that has done without a token
+ * so far has probably none. */
+static bool all_need_first_token(struct judging j)
+{
+    const bool has_unenrolled = readers_include_unenrolled(&j.after);
+    j.before.status = j.after.status;
+    j.before.filter = j.after.filter = is_no_token;
+    return !has_unenrolled && readers_check(&j.after, &j.sides->after.search, &(struct err){}) != 0 &&
+           readers_check(&j.before, &j.sides->before.search, &(struct err){}) == 0 && keeps_named_reader(&j);
+}
+
 static enum guard_readers_effect judge(struct guard_readers *g, const struct policy *before, const struct policy *after,
                                        const struct envelope *e, struct err *ret_why)
 {
@@ -137,7 +153,13 @@ static enum guard_readers_effect judge(struct guard_readers *g, const struct pol
                         .before = {before, e, .root = g->before.root, .status = g->before.status},
                         .after = {after, e, .root = g->after.root, .status = g->after.status}};
     struct err cause = {};
-    if (check_after(&j, &cause) == 0 || readers_check(&j.before, &g->before.search, &(struct err){}) != 0)
+    const bool has_reader = check_after(&j, &cause) == 0;
+    if (has_reader && all_need_first_token(j)) {
+        (void)err_set(ret_why, ERR_EVIDENCE, "under policy %s, each of its readers would also need a token",
+                      after->name);
+        return READERS_LOCKED_OUT;
+    }
+    if (has_reader || readers_check(&j.before, &g->before.search, &(struct err){}) != 0)
         return READERS_REMAIN;
 
     j.before.status = g->after.status;

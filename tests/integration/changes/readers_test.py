@@ -31,7 +31,8 @@ def token():
     return {"evidence": {"format": "jwt", "issuer": ["https://ci.example"], "subject": [SUBJECT], "keys": [base64.b64encode(ISSUER_KEY).decode()]}}
 
 
-POLICIES = {"frank": names("web-1", "web-2"), "second": names("web-2"), "pattern": names("web-*"), "job": token(), "late": names("web-1")}
+POLICIES = {"frank": names("web-1", "web-2"), "second": names("web-2"), "pattern": names("web-*"), "job": token(),
+            "both": {"all": [names("web-1", "web-2"), token()]}, "late": names("web-1")}
 
 
 @story
@@ -90,6 +91,7 @@ class Readers(Case):
         cases = {"own secrets": ("frank", {"all": [POLICIES["frank"], OWN_SECRETS]}, {}),
                  "own secrets while another reader leaves": ("frank", {"all": [names("web-2"), OWN_SECRETS]}, {}),
                  "a TPM": ("second", {"all": [names("web-2"), TPM]}, {}),
+                 "a token": ("second", {"all": [names("web-2"), token()]}, {}),
                  "a pattern": ("pattern", names("wbe-*"), {}),
                  "approvers": ("pattern", {"all": [names("web-*"), approval]}, own_request),
                  "a job beside a host": ("job", {"any": [token(), names("db-1")]}, {})}
@@ -122,6 +124,10 @@ class Readers(Case):
         self.says(change, "access", "web-2 can now open")
         self.assertNotIn("web-1", "\n".join(change["access"]))
 
+        with self.drafted("second", {"all": [names("web-1", "web-2"), token()]}):
+            access = "\n".join(self.planned("--dry-run")["access"])
+        self.assertRegex(access, "(?s)web-1 can now open [^\n]*only with a token.*web-2 can no longer open [^\n]*without a token")
+
     def step_4_a_new_version_names_the_readers_that_it_loses(self):
         w, name = self.w, "shop/moved"
         stored = json.loads(self.put(name, "frank", "--json").out)
@@ -135,6 +141,7 @@ class Readers(Case):
 
         self.assertIn("web-1 and web-2 could no longer", self.put(name, "job", "--earlier", "keep", code=3).err)
         self.assertIn(f"{SUBJECT} could no longer", self.put("shop/job", "frank", "--earlier", "keep", code=3).err)
+        self.assertIn("web-2 without a token could no longer", self.put(name, "both", "--earlier", "keep", code=3).err)
         moved = self.put(name, "second", "--earlier", "keep", "--allow-outage", "--json")
         self.assertEqual(moved.err.count("web-1"), 1, moved.err)
         self.assertEqual((self.opens("web-1", name), self.opens("web-2", name)), (False, True))

@@ -56,9 +56,10 @@ describe_holder describe_member describe_roster describe_step describe_teams lis
 
 # No case here has these kinds, most of which need forged documents, failures or other hardware. Each is cut after 60 characters.
 OTHER_KINDS = """
+%s can %s open %s%s%s%s.
 %s can %s open %s%s.
+%s can no longer open %s without a token.
 %s can no longer open %s%s.
-%s can now open %s.
 %s can still open %s.
 %s cannot open %s any more, even with %s.
 %s cannot open %s unless it is enrolled or has a certificate
