@@ -1,5 +1,6 @@
 /* access: decides which factors somebody can meet with a machine of their own. */
 #include "orchestrator/admin/analysis/access.h"
+#include "common/admission/enrolled_keys.h"
 #include "common/admission/guest.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
@@ -123,6 +124,8 @@ static const struct document *choose_next_members(struct access *a, const struct
 int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
 {
     *ret = (struct access){.network = n, .policy = &policy->policy, .is_old = policy_prefix_of(policy).is_old};
+    ret->may_have_ca =
+        n->root == NULL || n->root->root.device_ca_count > 0 || enrolled_keys_policy_reads_certificate(policy);
     ret->admits_guests = guest_check_policy(ret->policy, NULL) == 0;
     for (size_t i = 0; i < ret->policy->stage_count; i++) {
         find_usable_names(ret, i);
@@ -296,8 +299,7 @@ bool access_passes_stage(const struct access *a, const struct policy_stage *stag
     if (a->is_empty[index])
         return false;
 
-    const struct document *root = a->network->root;
-    powers.has_ca &= powers.has_root || root == NULL || root->root.device_ca_count > 0;
+    powers.has_ca &= powers.has_root || a->may_have_ca;
     powers.has_inventory |= powers.has_root;
     if (!powers.has_inventory)
         return (powers.has_ca || a->admits_guests) && passes_as(a, stage, &powers, 0, false);

@@ -2,7 +2,7 @@
  *
  * `policy lint`, `plan`, `secret show` and `network status` all get their answers from here. The analysis assumes that
  * the group calls from an allowed address at an allowed time, and that it cannot forge a vendor's evidence. No document
- * says who holds a device CA's key, so every group is assumed to have that of a CA in the root. Only
+ * says who holds a device CA's key, so every group is assumed to have it. Only
  * access_history_fetch does I/O. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_H
@@ -28,6 +28,7 @@ struct access { /* one policy in a network */
     const struct policy *policy;
     bool is_old; /* its prefix has a fitted policy */
     bool admits_guests;
+    bool may_have_ca; /* the root lists a device CA, or will have to, because the policy asks for its certificates */
     struct access_people people;
 
     /* Each stage has a bit for each leaf. In names_for_key, it is set if the inventory role can enrol a key of its own

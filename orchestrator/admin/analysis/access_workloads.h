@@ -14,6 +14,7 @@ struct admission_question access_workloads_question(const struct access_network 
 
 /* Is this reader admitted only together with a signed token? */
 bool access_workloads_needs_token(const struct admission_question *q, const struct device *d);
+bool access_workloads_is_no_token(const struct factor *leaf, const void *); /* a requester_filter */
 
 /* The next four functions concern the policy's text alone, and take its conditions, such as approvals, as met. */
 

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/printed.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/warnings.h"
 #include <ctype.h>
@@ -119,4 +120,31 @@ int next_readers_check(const struct shelf *s, const struct document *current, co
                    "'%s' stays as it is, because %.300s could no longer open it under %s%s. If that is intended, add "
                    "--allow-outage",
                    next->secret_name, lost.text, rules.text, describe_rest(s, &is).text);
+}
+
+static int check_note(struct remote *r, struct bytes note, bool allows_outage, struct err *err)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE || claim.version == 1)
+        return 0;
+
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(document_parse_note(note, "an envelope", &d, err));
+    if (d->envelope.secret_name[0] == '\0')
+        return 0;
+
+    CLEANUP(remote_secret_done) struct remote_secret held = {};
+    TRY(remote_secret_get_latest(r, d->envelope.owner, d->envelope.id, &held, NULL, err));
+    if (held.current == NULL || held.current->version >= d->version ||
+        held.current->envelope.origin > d->envelope.origin)
+        return 0;
+    return next_readers_check(r->shelf, held.current, &d->envelope, allows_outage, err);
+}
+
+int next_readers_check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage,
+                             struct err *err)
+{
+    for (size_t i = 0; i < count; i++)
+        TRY(check_note(r, notes[i], allows_outage, err));
+    return 0;
 }

@@ -43,11 +43,6 @@ void change_words_done(struct change_words *w)
     w->grants = NULL;
 }
 
-enum words_section change_words_typed(const struct change_words *)
-{
-    return WORDS_WEAKER;
-}
-
 enum words_section change_words_stronger(const struct change_words *w)
 {
     return w->is_grouped ? WORDS_STRONGER : WORDS_ACCESS;

@@ -52,7 +52,6 @@ void change_words_done(struct change_words *w);
 /* Adds one line, and escapes everything in it but printable ASCII. A failure makes the output fail later. */
 void change_words_add(struct change_words *w, enum words_section section, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-enum words_section change_words_typed(const struct change_words *w); /* the same whoever has typed the change */
 /* Returns the section for a gain in safety that the JSON has always listed under `access`. */
 enum words_section change_words_stronger(const struct change_words *w);
 void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy);

@@ -82,12 +82,12 @@ static void describe_new_hsms(const struct change_document *documents, size_t co
 
     if (w->is_grouped && json_object_size(nodes) > 1) {
         json_auto_t *list = change_words_list(nodes, " and ");
-        change_words_add(w, change_words_typed(w), "Nodes %s can receive shares of secrets from now on.",
+        change_words_add(w, WORDS_WEAKER, "Nodes %s can receive shares of secrets from now on.",
                          list != NULL ? json_string_value(list) : "that this change adds");
         return;
     }
     for (EACH_MEMBER(i, nodes))
-        change_words_add(w, change_words_typed(w), "Node %s can receive shares of secrets from now on.",
+        change_words_add(w, WORDS_WEAKER, "Node %s can receive shares of secrets from now on.",
                          json_object_iter_key(i));
 }
 
@@ -464,7 +464,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
                 access_names_add(&names, c->phases[j].edits[i].name);
 
     if (names.count > 0)
-        change_words_add(w, change_words_typed(w), "Only the administrators can undo the %s %s.", what,
+        change_words_add(w, WORDS_WEAKER, "Only the administrators can undo the %s %s.", what,
                          access_names_describe(&names).text);
 }
 

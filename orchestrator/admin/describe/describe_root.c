@@ -121,8 +121,8 @@ static void describe_role(const struct document *before, const struct document *
 
     const bool is_enough = new_count >= b->threshold;
     if (new_count > 0 && !before->root.is_founding && !is_repeated)
-        change_words_add(w, is_enough ? WORDS_WEAKER : change_words_typed(w), "%s have %zu new key%s%s.",
-                         role_words[role].people, new_count, description_plural(new_count),
+        change_words_add(w, WORDS_WEAKER, "%s have %zu new key%s%s.", role_words[role].people, new_count,
+                         description_plural(new_count),
                          is_enough ? ", which is enough to sign without any earlier key" : "");
 }
 

@@ -10,6 +10,7 @@
 #include "common/factors/fleet.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/printed.h"
 #include <jansson.h>
 #include <string.h>
@@ -18,6 +19,7 @@ struct judging {
     struct guard_readers *sides;
     struct admission_question before, after;
     bool has_named_reader; /* a former reader that the change does not remove */
+    bool keeps_subject;    /* of the tokens that count only on an enrolled workload */
     bool has_reader;       /* afterwards */
     struct err guest_refusal;
 };
@@ -44,7 +46,7 @@ static bool names(const struct factor *leaf, const struct requester *who)
     const struct reference *want = leaf->terms;
     if (want->token != NULL)
         return token_rule_accepts(want->token->at, who->subject);
-    return who->subject == NULL || fleet_lists_root(want, who->subject);
+    return who->subject == NULL || fleet_roots_include(want, who->subject);
 }
 
 static size_t count_stages_naming(const struct policy *p, const struct requester *who)
@@ -70,14 +72,20 @@ static bool is_removed(const struct judging *j, const struct requester *who)
 static void note_other(void *judging, const struct requester *who, enum admitted)
 {
     struct judging *j = judging;
-    j->has_named_reader |= who->kind != REQUESTER_ENROLLED && !is_removed(j, who);
+    if (is_removed(j, who))
+        return;
+
+    j->has_named_reader |= who->kind != REQUESTER_ENROLLED;
+    j->keeps_subject |= who->subject != NULL;
 }
 
 /* Returns 1 for a former reader that is not removed, which ends devices_each. */
 static int find_workload(void *judging, const struct device *d)
 {
     const struct judging *j = judging;
-    return admission_may_open(&j->before, d) && !is_removed(j, &(struct requester){REQUESTER_ENROLLED, .device = d});
+    if (!admission_may_open(&j->before, d) || is_removed(j, &(struct requester){REQUESTER_ENROLLED, .device = d}))
+        return 0;
+    return j->keeps_subject || !access_workloads_needs_token(&j->before, d);
 }
 
 static bool keeps_named_reader(struct judging *j)
@@ -130,18 +138,13 @@ static int check_after(struct judging *j, struct err *err)
     return err_set(err, j->guest_refusal.code, "%s", j->guest_refusal.text);
 }
 
-static bool is_no_token(const struct factor *leaf, const void *)
-{
-    return evidence_of(leaf) == NULL || evidence_of(leaf)->subject != OF_CALLER;
-}
-
 /* A workload that the policy admits together with a token counts as a reader. But one that has done without a token
  * so far has probably none. */
 static bool all_need_first_token(struct judging j)
 {
     const bool has_unenrolled = readers_include_unenrolled(&j.after);
     j.before.status = j.after.status;
-    j.before.filter = j.after.filter = is_no_token;
+    j.before.filter = j.after.filter = access_workloads_is_no_token;
     return !has_unenrolled && readers_check(&j.after, &j.sides->after.search, &(struct err){}) != 0 &&
            readers_check(&j.before, &j.sides->before.search, &(struct err){}) == 0 && keeps_named_reader(&j);
 }

@@ -106,7 +106,7 @@ static int check_outage(const struct sending *p, struct err *err)
     const struct shelf *s = p->documents->shelf;
     const struct guard_question change = {
         .documents = p->documents,
-        .before = {.roster = p->roster, .status = p->status},
+        .before = {.roster = p->roster, .status = p->status, .root = p->root},
         .after = &(struct guard_state){.roster = shelf_roster(s), .status = shelf_last_status(s)},
         .phase_count = 1};
 
@@ -119,7 +119,7 @@ static int check_outage(const struct sending *p, struct err *err)
                         "nothing was published; give the new root and the documents that it replaces to one `enfilade "
                         "network publish`");
 
-    if (change.after->status == p->status && change.after->roster == p->roster)
+    if (change.after->status == p->status && change.after->roster == p->roster && shelf_root(s) == p->root)
         return 0;
 
     /* A status that revokes or halts something is published even if the guard objects, unless the roster changes

@@ -209,6 +209,10 @@ class Readers(Case):
         self.sign(change, "bob")
         self.assert_waits_for(change, "shop/certified")
 
+    def step_a_revoke_lists_what_closes(self):
+        said = self.w.on("c1", "revoke", "web-1").err
+        self.assertEqual(("shop/frank is now closed" in said, "shop/job" in said), (True, False), said)
+
 
 if __name__ == "__main__":
     unittest.main()

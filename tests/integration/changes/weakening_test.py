@@ -117,7 +117,7 @@ def kinds():
     """Yields the format string of each kind."""
     for name, body in functions():
         for target, strings in re.findall(r'change_words_add\(\s*[^,]+,([^"]*)((?:"(?:[^"\\]|\\.)*"\s*(?:PRIu64\s*)?)+)', body):
-            if re.search("WORDS_WEAKER|WORDS_ACCESS|change_words_typed", target) or name == "describe_missing":
+            if re.search("WORDS_WEAKER|WORDS_ACCESS", target) or name == "describe_missing":
                 yield "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', re.sub(r'"\s*PRIu64', 'u"', strings))).replace('\\"', '"')
 
 

@@ -80,7 +80,8 @@ class Outage(unittest.TestCase):
 
         self.assertIn("--earlier keep", self.carol("network publish three.note", code=2).err)
         self.assertEqual(self.value("shop/offline"), "two")
-        self.carol("network publish three.note --earlier keep")
+        self.assertIn("web-1 could no longer open", self.carol("network publish three.note --earlier keep", code=3).err)
+        self.carol("network publish three.note --earlier keep --allow-outage")
         self.assertEqual(self.carol_json("secret show shop/offline")["policy"], self.mail)
 
     def test_7a_a_restore_and_a_rollback_say_that_members_are_down(self):

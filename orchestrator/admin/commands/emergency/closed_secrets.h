@@ -5,6 +5,7 @@
 #include "orchestrator/admin/publish/renew.h"
 
 /* Warns of each policy that needs one of the revoked keys, and of its secrets. */
-void closed_secrets_warn(const struct loader *l, const struct renew_changes *changes, const struct document *status);
+void closed_secrets_warn(const struct loader *l, const struct renew_changes *changes, const struct document *before,
+                         const struct document *status);
 
 #endif

@@ -1,5 +1,6 @@
 /* emergency: publishes a status that stops something, and says what to do if that fails. */
 #include "orchestrator/admin/commands/emergency/emergency.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/emergency/closed_secrets.h"
 #include "orchestrator/admin/commands/emergency/machines.h"
@@ -183,6 +184,8 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     old_policies_each(j->documents.shelf, &j->changes, halt_old_policy, j);
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
+    CLEANUP_POINTER(document_unref)
+    struct document *before = document_ref((struct document *)shelf_last_status(j->documents.shelf));
     TRY(publish(j, err));
 
     struct diagnostics_output o;
@@ -192,7 +195,7 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     else
         put_text(j, &o.out);
     const int exit_code = diagnostics_output_print(&o);
-    closed_secrets_warn(&j->documents, &j->changes, j->result.status);
+    closed_secrets_warn(&j->documents, &j->changes, before, j->result.status);
     if (j->unhalted != NULL)
         return err_set(err, ERR_USAGE,
                        "at most %d policies can be halted at once, so old ones such as %s are still open. Run this "

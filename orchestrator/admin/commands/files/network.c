@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/documents/folder.h"
 #include "common/documents/policy_owners.h"
+#include "orchestrator/admin/analysis/next_readers.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/own_removal.h"
@@ -187,11 +188,18 @@ static int publish_files(struct publication *p, const char *const *files, size_t
 
 /* ---- through the nodes */
 
-/* `seal` has made the first check unless it was offline. */
+static int check_kept_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage,
+                            struct err *err)
+{
+    TRY(next_readers_check_notes(r, notes, count, allows_outage, err));
+    return own_removal_check_notes(r, notes, count, allows_outage, err);
+}
+
+/* `seal` has made these checks unless it was offline. */
 static int check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage, struct err *err)
 {
     TRY(versions_rules_check_notes(r, notes, count, err));
-    return own_removal_check_notes(r, notes, count, allows_outage, err);
+    return check_kept_notes(r, notes, count, allows_outage, err);
 }
 
 struct arguments {
@@ -208,7 +216,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return cli_usage("network publish: --earlier takes only keep; use `enfilade secret withdraw` afterwards");
 
     if (!path_exists(operands.at[0], "config") && loader_is_connected(cli_config(a->config), NULL)) {
-        const struct publication_options how = {.check = a->earlier != NULL ? own_removal_check_notes : check_notes,
+        const struct publication_options how = {.check = a->earlier != NULL ? check_kept_notes : check_notes,
                                                 .allows_outage = a->allows_outage};
         return publication_send_files(cli_config(a->config), a->key, operands.at, count, &how, err);
     }

@@ -143,12 +143,22 @@ static void check_admitted(const struct checking *c, const struct file_member *w
         report(c, w, &text);
 }
 
+/* A pattern may match the name of a workload that lacks the TPM which the policy demands. */
+static bool refuses_row(const struct planning *p, const struct document *policy, const struct file_member *w)
+{
+    struct device listed;
+    return p->requests[w - p->file->workloads].body.len == 0 &&
+           devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(w->name), &listed, NULL) == 0 &&
+           access_workloads_match(&policy->policy, &listed, NULL) == ADMITTED_NO;
+}
+
 static void check_refused(const struct checking *c, const struct file_member *w)
 {
     for (size_t i = 0; i < c->count; i++) {
         const bool may_be_shared = !policy_prefix_of(c->policies[i].policy).is_claimed;
         if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED ||
-            (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)))
+            (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)) ||
+            refuses_row(c->plan, c->policies[i].policy, w))
             continue;
         struct description text =
             printed_text("%s stays admitted to the secrets of %s, although its `for` does not name that owner. "

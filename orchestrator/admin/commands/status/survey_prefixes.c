@@ -121,7 +121,7 @@ static void warn_of_current(const struct sharing *k, const struct document *poli
     if (own != NULL)
         description_add(&advice, "",
                         "An owner changes each value at its source, and runs `enfilade secret put NAME --policy %s "
-                        "--earlier keep`. For the earlier versions",
+                        "--earlier keep --allow-outage`. For the earlier versions",
                         own->name);
     else
         description_add(&advice, "", "To give %s* its own policy", o->prefix);
