@@ -46,9 +46,11 @@ target_sources(enf_admin PRIVATE
   policy_label.c
   policy_layout.c
   policy_leaves.c
+  policy_nodes.c
   policy_prefix.c
   policy_prefixes.c
   policy_shape.c
+  prefix_list.c
   prefix_policies.c
   recovery_findings.c
   secret_tolerance.c

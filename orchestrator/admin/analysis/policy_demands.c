@@ -1,71 +1,109 @@
-/* policy_demands: takes both trees of factors apart until it can compare single factors. */
+/* policy_demands: takes both trees of factors apart until the solver can compare single factors.
+ *
+ * The solver cannot take the whole trees. It compares one stage with another, for all workloads, and ignores quotas. */
 #include "orchestrator/admin/analysis/policy_demands.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
-#include "orchestrator/admin/analysis/pcr_factors.h"
-#include <fnmatch.h>
+#include "common/factors/device.h"
+#include "common/factors/quota.h"
+#include "common/factors/requester.h"
+#include "orchestrator/admin/base/time_zones.h"
 
-/* Is this a factor that checks only the name, and gives that verdict for this workload? */
-static bool is_name_with_verdict(const json_t *factor, const char *workload, bool verdict)
+struct question {
+    const char *workload;
+    struct span when;
+};
+
+static bool is_as_low(const struct quota_terms *q, const struct quota_terms *other)
 {
-    const json_t *terms = json_object_get(factor, "device_name"), *patterns = json_object_get(terms, "patterns");
-    bool matches = false;
-    for (size_t i = 0; i < json_array_size(patterns); i++)
-        matches |= fnmatch(json_string_value(json_array_get(patterns, i)), workload, 0) == 0;
-    return patterns != NULL && json_object_size(terms) == 1 && matches == verdict;
+    return q != NULL && q->per == other->per && q->window_ms == other->window_ms && q->count <= other->count;
 }
 
-/* The text that approvers read has the policy's name, and demands nothing. */
-static bool is_same_factor(const json_t *a, const json_t *b)
+/* The solver compares only who approves. */
+static bool is_as_brief(const struct approvals_terms *t, const struct approvals_terms *other)
 {
-    json_auto_t *x = json_deep_copy(a), *y = json_deep_copy(b);
-    (void)json_object_del(json_object_get(x, "approvals"), "text");
-    (void)json_object_del(json_object_get(y, "approvals"), "text");
-    return json_equal(x, y) != 0;
+    return t != NULL && t->within_ms <= other->within_ms && t->standing_uses <= other->standing_uses &&
+           t->standing_lifetime_ms <= other->standing_lifetime_ms;
 }
 
-static bool implies(const json_t *given, const json_t *wanted, const char *workload)
+/* Each factor is a leaf or an `at_least`. */
+static bool implies_part(const struct question *q, const struct factor *given, const struct factor *wanted)
 {
-    if (is_name_with_verdict(given, workload, false) || is_name_with_verdict(wanted, workload, true))
+    if (quota_of(wanted) != NULL)
+        return is_as_low(quota_of(given), quota_of(wanted));
+    if (approvals_in(wanted) != NULL && !is_as_brief(approvals_in(given), approvals_in(wanted)))
+        return false;
+
+    CLEANUP(hypothetical_done) struct hypothetical example = {};
+    return solver_admits_more(given, wanted, q->when, &example) == ANSWER_NO;
+}
+
+static bool is_decided_by_name(const struct question *q, const struct factor *given, const struct factor *wanted)
+{
+    if (q->workload == NULL)
+        return false;
+
+    const bool is_name = wanted->type == &device_name_factor && !device_name_is_spiffe(wanted);
+    return !requester_may_meet(given, q->workload) || (is_name && requester_may_meet(wanted, q->workload));
+}
+
+static bool implies(const struct question *q, const struct factor *given, const struct factor *wanted)
+{
+    if (is_decided_by_name(q, given, wanted))
         return true;
 
     /* These two forms hold only if each of their parts does. */
-    const json_t *demands = json_object_get(wanted, "all"), *cases = json_object_get(given, "any");
     bool holds = true;
-    for (size_t i = 0; holds && i < json_array_size(demands); i++)
-        holds = implies(given, json_array_get(demands, i), workload);
-    for (size_t i = 0; holds && demands == NULL && i < json_array_size(cases); i++)
-        holds = implies(json_array_get(cases, i), wanted, workload);
-    if (demands != NULL || cases != NULL)
+    if (wanted->kind == FACTOR_ALL) {
+        for (size_t i = 0; holds && i < wanted->child_count; i++)
+            holds = implies(q, given, &wanted->children[i]);
         return holds;
+    }
+    if (given->kind == FACTOR_ANY) {
+        for (size_t i = 0; holds && i < given->child_count; i++)
+            holds = implies(q, &given->children[i], wanted);
+        return holds;
+    }
 
-    const json_t *facts = json_object_get(given, "all"), *choices = json_object_get(wanted, "any");
-    holds = facts == NULL && choices == NULL && is_same_factor(given, wanted);
-    for (size_t i = 0; !holds && i < json_array_size(facts); i++)
-        holds = implies(json_array_get(facts, i), wanted, workload);
-    for (size_t i = 0; !holds && i < json_array_size(choices); i++)
-        holds = implies(given, json_array_get(choices, i), workload);
+    holds = given->kind != FACTOR_ALL && wanted->kind != FACTOR_ANY && implies_part(q, given, wanted);
+    for (size_t i = 0; !holds && wanted->kind == FACTOR_ANY && i < wanted->child_count; i++)
+        holds = implies(q, given, &wanted->children[i]);
+    for (size_t i = 0; !holds && given->kind == FACTOR_ALL && i < given->child_count; i++)
+        holds = implies(q, &given->children[i], wanted);
     return holds;
 }
 
-static json_t *join_stages(json_t *rules)
+/* Returns the factor `all` with the factors of each stage, which it keeps in `children`. */
+static struct factor join_stages(const struct policy_template *t, struct factor children[static STAGE_MAX])
 {
-    json_auto_t *stages = pcr_factors_stages(rules);
-    json_auto_t *all = json_array();
-    for (size_t i = 0; i < json_array_size(stages); i++)
-        if (json_array_append(all, json_object_get(json_array_get(stages, i), "factors")) != 0)
-            return NULL;
-    return json_array_size(all) > 0 ? json_pack("{sO}", "all", all) : NULL;
+    for (size_t i = 0; i < t->stage_count; i++)
+        children[i] = t->stages[i].factors;
+    return (struct factor){.kind = FACTOR_ALL, .children = children, .child_count = t->stage_count};
 }
 
-/* A workload passes the stages of only one template, so their sum would overstate what `rules` demands. */
-bool policy_demands_includes(json_t *rules, json_t *other, const char *workload)
+/* A caller passes the stages of only one template. */
+static bool includes_a_template(const struct question *q, const struct policy_template *t, const struct policy *other)
 {
-    json_auto_t *given = join_stages(rules), *wanted = join_stages(other);
-    if (given == NULL || wanted == NULL || json_object_get(rules, "templates") != NULL)
+    struct factor given_stages[STAGE_MAX], wanted_stages[STAGE_MAX];
+    const struct factor given = join_stages(t, given_stages);
+    for (size_t i = 0; i < other->template_count; i++) {
+        const struct factor wanted = join_stages(&other->templates[i], wanted_stages);
+        if (implies(q, &given, &wanted))
+            return true;
+    }
+    return false;
+}
+
+bool policy_demands_includes(const struct document *policy, const struct document *other, const char *workload)
+{
+    const struct span a = time_zones_span(policy), b = time_zones_span(other);
+    const struct question q = {workload, {max_u64(a.from_ms, b.from_ms), min_u64(a.until_ms, b.until_ms)}};
+    if (q.when.from_ms >= q.when.until_ms)
         return false;
 
-    const json_t *approvers = json_object_get(other, "approvers");
-    if (approvers != NULL && !json_equal(approvers, json_object_get(rules, "approvers")))
-        return false;
-    return implies(given, wanted, workload) || mutant("OLD_POLICY_DEMANDS");
+    for (size_t i = 0; i < policy->policy.template_count; i++)
+        if (!includes_a_template(&q, &policy->policy.templates[i], &other->policy))
+            return mutant("OLD_POLICY_DEMANDS");
+    return true;
 }

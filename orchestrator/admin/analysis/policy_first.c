@@ -27,7 +27,8 @@ json_t *policy_first_rules(const struct policy_first *first)
 bool policy_first_awaits_owner(const struct document *policy)
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
-    return claim.is_claimed && !policy_owners_has_signed(policy, policy->policy.owners->public, claim.text) &&
+    return claim.is_claimed && !claim.is_further &&
+           !policy_owners_has_signed(policy, policy->policy.owners->public, claim.text) &&
            policy_devices_admits_nobody(policy);
 }
 
@@ -68,7 +69,7 @@ bool policy_first_is_empty(const struct document *policy, const struct root *roo
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
     const struct root_owner *o = root_find_prefix(root, claim.text);
-    if (!claim.is_claimed || claim.is_old || o == NULL || !policy_devices_admits_nobody(policy))
+    if (!policy_prefix_is_own(&claim) || o == NULL || !policy_devices_admits_nobody(policy))
         return false;
 
     CLEANUP(arena_done) struct arena memory = {0};

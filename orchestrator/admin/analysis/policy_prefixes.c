@@ -73,9 +73,8 @@ static bool wants_layout(void *searching, struct document *sample)
     return false;
 }
 
-static int visit_version(void *searching, const struct stored_version *stored, struct err *)
+static int visit_envelope(void *searching, struct document *d, struct err *)
 {
-    const struct document *d = stored->envelope;
     const struct policy_prefixes_search *search = ((const struct searching *)searching)->search;
     for (size_t i = 0; i < search->set_count; i++) {
         const struct prefix_version v = {i, longest_prefix(search, d->envelope.secret_name),
@@ -84,6 +83,11 @@ static int visit_version(void *searching, const struct stored_version *stored, s
             search->visit(search->arg, &v);
     }
     return 0;
+}
+
+static int visit_version(void *searching, const struct stored_version *stored, struct err *err)
+{
+    return visit_envelope(searching, stored->envelope, err);
 }
 
 /* ---- one owner's key */
@@ -123,7 +127,7 @@ static void search_root(struct searching *k, const struct root *root)
     }
 }
 
-int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *search, struct err *err)
+static int find(struct remote *r, const struct policy_prefixes_search *search, bool takes_samples, struct err *err)
 {
     json_auto_t *keys = json_object();
     struct searching k = {.search = search, .keys = keys};
@@ -141,8 +145,20 @@ int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *
     int rc = 0;
     if (k.policy_count > 0 && r == NULL)
         rc = err_set(err, ERR_USAGE, "checking the stored versions needs a connection");
+    else if (k.policy_count > 0 && takes_samples)
+        rc = versions_each_layout(&stored, visit_envelope, err);
     else if (k.policy_count > 0)
         rc = versions_each(&stored, visit_version, err);
     free(k.policies);
     return rc;
+}
+
+int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *search, struct err *err)
+{
+    return find(r, search, false, err);
+}
+
+int policy_prefixes_sample(struct remote *r, const struct policy_prefixes_search *search, struct err *err)
+{
+    return find(r, search, true, err);
 }

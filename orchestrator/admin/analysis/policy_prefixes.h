@@ -28,5 +28,7 @@ struct policy_prefixes_search {
 /* `r` may be NULL. After an error, it still visits what it can get of other owners. Errors: ERR_USAGE without a
  * connection, and those of remote_stored_each. */
 MUST_CHECK int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *search, struct err *err);
+/* Visits only one version of each layout, even if that is withdrawn. It downloads far less. */
+MUST_CHECK int policy_prefixes_sample(struct remote *r, const struct policy_prefixes_search *search, struct err *err);
 
 #endif

@@ -22,7 +22,7 @@ void prefix_policies_init(struct prefix_policies *s, const struct shelf *shelf, 
 void prefix_policies_add(struct prefix_policies *s, const struct document *policy, bool is_planned)
 {
     s->at = alloc_resize(s->at, s->count + 1, sizeof(*s->at));
-    s->at[s->count++] = (struct prefix_policy){policy, policy_prefix_of(policy), is_planned};
+    s->at[s->count++] = (struct prefix_policy){policy, policy_prefix_of(policy), is_planned, false};
 }
 
 bool prefix_policies_is_halted(const struct document *status, const char *policy)
@@ -37,8 +37,12 @@ static void open_policies(struct prefix_policies *s, const struct shelf *shelf, 
     prefix_policies_init(s, shelf, shelf_root(shelf));
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct document *policy = shelf_policy_of_entry(shelf, &status->status.documents[i]);
-        if (policy != NULL && (has_halted || !prefix_policies_is_halted(status, policy->name)))
-            prefix_policies_add(s, policy, false);
+        const bool is_halted = policy != NULL && prefix_policies_is_halted(status, policy->name);
+        if (policy == NULL || (is_halted && !has_halted))
+            continue;
+
+        prefix_policies_add(s, policy, false);
+        s->at[s->count - 1].is_halted = is_halted;
     }
 }
 
@@ -132,7 +136,7 @@ static bool names_prefix(const struct prefix_policy *p, const struct root_owner 
 
 static bool claims(const struct prefix_policy *p, const struct root_owner *o)
 {
-    return names_prefix(p, o) && !p->claim.is_old;
+    return names_prefix(p, o) && policy_prefix_is_own(&p->claim);
 }
 
 size_t prefix_policies_count_claims(const struct prefix_policies *s, const struct root_owner *o)
@@ -237,6 +241,16 @@ bool prefix_policies_is_further(const struct prefix_policies *s, const struct pr
 
     const struct root_owner *oldest = find_oldest(s, key);
     return oldest == NULL || prefix_policies_own(s, oldest) != p->document;
+}
+
+bool prefix_policies_is_further_of(const struct prefix_policies *s, const struct prefix_policy *p,
+                                   const struct root_owner *o)
+{
+    if (!prefix_policies_is_signed(s, p, o))
+        return false;
+    if (p->claim.is_claimed)
+        return names_prefix(p, o);
+    return p->document->policy.owner_count == 1 && prefix_policies_count_prefixes(s, o->key.public) == 1;
 }
 
 bool prefix_policies_may_serve(const struct prefix_policies *s, const struct prefix_policy *p,

@@ -5,8 +5,8 @@
  *
  * Policies that release 0.7 has written and hand-written ones claim nothing. A key's first policy was made for the
  * key's oldest prefix, so that prefix takes one of them unless a policy claims it: the one that is named after the key,
- * or else the only one, or else the only one for enrolled workloads. The others are *further* policies, and belong to
- * no prefix.
+ * or else the only one, or else the only one for enrolled workloads. The others are *further* policies.
+ * `policy new` gives a further policy a line that names its prefix. prefix_list.h lists all policies of a prefix.
  *
  * `add --fit` gives a prefix a new policy of its own. The earlier ones are its *old* policies, which their lines say.
  *
@@ -22,6 +22,7 @@ struct prefix_policy {
     const struct document *document;
     struct policy_prefix claim;
     bool is_planned; /* its owners sign it with the change that is being planned or described */
+    bool is_halted;
 };
 
 struct prefix_policies {       /* it borrows all documents */
@@ -61,8 +62,12 @@ struct description prefix_policies_target(const struct prefix_policies *s, const
 /* Is this a policy of that key which belongs to none of its prefixes, and claims none? */
 bool prefix_policies_is_further(const struct prefix_policies *s, const struct prefix_policy *p,
                                 const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Do the documents show that the policy belongs to this prefix? An owner must have signed it, and either its line names
+ * the prefix, or its only owner has no other. The caller rules out the prefix's own and old policies. */
+bool prefix_policies_is_further_of(const struct prefix_policies *s, const struct prefix_policy *p,
+                                   const struct root_owner *o);
 /* Could the prefix's secrets be under this policy without anybody having chosen another prefix's policy on purpose?
- * That holds for its own and its old ones, and for one that claims nothing if the prefix is the oldest or has none of
+ * That holds for those whose line names it, and for one that claims nothing if the prefix is the oldest or has none of
  * its own. */
 bool prefix_policies_may_serve(const struct prefix_policies *s, const struct prefix_policy *p,
                                const struct root_owner *o);

@@ -7,7 +7,6 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
-#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -251,12 +250,26 @@ static size_t add_entries(const struct listing *k, const char *policy, json_t *e
     return count;
 }
 
+static bool is_same_approver(const struct approver *a, const struct approver *b)
+{
+    bool is_same = change_keys_include(&a->key, 1, b->key.public) && str_equal(a->key.name, b->key.name) &&
+                   a->device_count == b->device_count;
+    for (size_t i = 0; is_same && i < a->device_count; i++)
+        is_same = str_equal(a->devices[i], b->devices[i]);
+    return is_same;
+}
+
 static bool has_same_approvers(const struct change_document *d)
 {
-    json_auto_t *before = policy_draft_tree(d->before);
-    json_auto_t *next = policy_draft_tree(d->next);
-    const json_t *a = json_object_get(before, "approvers"), *b = json_object_get(next, "approvers");
-    return a == b || json_equal(a, b);
+    const struct policy *before = &d->before->policy, *next = &d->next->policy;
+    bool is_same = before->approver_set_count == next->approver_set_count;
+    for (size_t i = 0; is_same && i < next->approver_set_count; i++) {
+        const struct approver_set *a = &before->approver_sets[i], *b = &next->approver_sets[i];
+        is_same = str_equal(a->name, b->name) && a->count == b->count;
+        for (size_t k = 0; is_same && k < a->count; k++)
+            is_same = is_same_approver(&a->people[k], &b->people[k]);
+    }
+    return is_same;
 }
 
 /* Changes that only give one prefix to different workloads do not compete for its policy. */
@@ -269,7 +282,7 @@ static void add_policy(const struct listing *k, const struct change_document *d)
         add_entries(k, name, next, before, "add to policy") + add_entries(k, name, before, next, "remove from policy");
 
     const struct policy_prefix prefix = policy_prefix_of(d->next);
-    if (d->before == NULL && prefix.is_claimed)
+    if (d->before == NULL && prefix.is_claimed && !prefix.is_further)
         add_subject(k, "prefix ", prefix.text, "new policy", "");
     else if (d->before == NULL || workload_count == 0 || !has_same_approvers(d))
         add_subject(k, "policy ", name, d->before == NULL ? "add" : "update", "");
@@ -292,7 +305,7 @@ bool change_names_in_policy(const struct change_document *d, const char *name)
         return false;
 
     const struct policy_prefix prefix = policy_prefix_of(d->next);
-    if (d->before == NULL && prefix.is_claimed && str_equal(prefix.text, name))
+    if (d->before == NULL && prefix.is_claimed && !prefix.is_further && str_equal(prefix.text, name))
         return true;
 
     const bool is_approver = has_approver(d->before, name) || has_approver(d->next, name);

@@ -2,8 +2,7 @@
 #include "orchestrator/admin/change/change_waiting.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/analysis/pcr_factors.h"
-#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/analysis/policy_nodes.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -65,31 +64,13 @@ uint64_t change_waiting_signed_roster(const struct change_pending *pending, cons
 
 /* ---- other changes */
 
-/* Returns the keys of a policy that decide which nodes may hold its shares. */
-static json_t *rules_for_nodes(const struct document *policy)
-{
-    static const char *const keys[] = {"stages",   "templates", "distinct",     "apart",  "shares",
-                                       "hsm_keys", "hsm_roots", "post_quantum", "repair", "repair_operators"};
-    json_auto_t *all = policy_draft_tree(policy);
-    json_auto_t *stages = pcr_factors_stages(all);
-    for (size_t i = 0; i < json_array_size(stages); i++)
-        (void)json_object_del(json_array_get(stages, i), "factors");
-
-    json_t *rules = all != NULL ? json_object() : NULL;
-    for (size_t i = 0; i < COUNT_OF(keys); i++)
-        (void)json_object_set(rules, keys[i], json_object_get(all, keys[i]));
-    return rules;
-}
-
 /* The signers of a replacement have read which shares can move, and that must stay true. */
 static bool keeps_stages(const struct change_document *d)
 {
     if (d->next->type != DOCUMENT_POLICY || d->before == NULL)
         return true;
 
-    json_auto_t *before = rules_for_nodes(d->before);
-    json_auto_t *next = rules_for_nodes(d->next);
-    return json_equal(before, next) != 0;
+    return policy_nodes_are_same(&d->before->policy, &d->next->policy);
 }
 
 bool change_waiting_continues_after(const struct pending_change *p, const struct change *c)

@@ -34,16 +34,25 @@ static void add_own(const struct compared *k, const char *prefix)
     }
 }
 
-/* A further policy counts for its key's oldest prefix, unless its stored versions show what it is for. */
+/* A further policy counts for the prefix of its line. Without one, it counts for its key's oldest prefix, unless its
+ * stored versions show what it is for. */
 static void add_further(const struct compared *k, const struct compared_policy *p, enum side side)
 {
     const struct prefix_policies *s = &k->in_force[side];
-    if (p->version[side] == NULL || policy_prefix_of(p->version[side]).is_claimed)
+    const struct policy_prefix claim = policy_prefix_of(p->version[side]);
+    if (p->version[side] == NULL || (claim.is_claimed && !claim.is_further))
         return;
 
     /* A new one has no secret until an owner chooses it. One that has lost its prefixes does not pass to another. */
     if (change_find(k->change, 0, DOCUMENT_POLICY, p->version[side]->name) == NULL && p->version[BEFORE] == NULL)
         return;
+
+    if (claim.is_further) {
+        const struct root_owner *o = root_find_prefix(s->root, claim.text);
+        if (o != NULL && policy_owners_find(p->version[side], o->key.public) != NULL)
+            (void)json_object_set_new(p->prefixes[side], o->prefix, json_true());
+        return;
+    }
 
     const bool is_known = json_object_size(p->prefixes[side]) > 0;
     const bool had_prefixes = side == AFTER && json_object_size(p->prefixes[BEFORE]) > 0;

@@ -2,7 +2,7 @@ target_sources(enfilade-admin PRIVATE
   closed_secrets.c
   emergency.c
   halt.c
+  halted_prefix.c
   machines.c
-  old_policies.c
   revoke.c
 )

@@ -2,9 +2,11 @@
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/emergency/closed_secrets.h"
+#include "orchestrator/admin/commands/emergency/halted_prefix.h"
 #include "orchestrator/admin/commands/emergency/machines.h"
-#include "orchestrator/admin/commands/emergency/old_policies.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -14,8 +16,10 @@
 #include "orchestrator/client/remote/remote_clock.h"
 #include "orchestrator/client/remote/remote_policies.h"
 #include <inttypes.h>
+#include <string.h>
 
 #define OUTPUT_MAX ((size_t)1 << 20)
+#define LIFTS_MAX 800 /* bytes of the options that lift several halts at once */
 
 struct job {
     const struct emergency *command;
@@ -24,7 +28,7 @@ struct job {
     struct emergency_targets targets;
     struct buf holders;    /* the names of the status role's keys, each after a space */
     struct buf equivalent; /* the options of `document status` that have the same effect, each after a space */
-    const char *unhalted;  /* an old policy that did not fit into `targets`, or NULL */
+    json_t *unhalted;      /* {POLICY: why it stays open although its prefix is halted} */
     struct status_result result;
 };
 
@@ -66,23 +70,35 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
     return resolve_all(j, operands, err);
 }
 
-/* Whoever halts a prefix's policy means the prefix, and the versions from before a fit are still under an old one. */
-static void halt_old_policy(void *job, const char *own, const char *old)
+/* Another prefix's programs must not stop on a guess. */
+static void halt_other_policy(void *job, const struct prefix_list *l, const struct prefix_entry *e)
 {
     struct job *j = job;
-    if (j->targets.count == RENEW_CHANGES_MAX) {
-        j->unhalted = old;
+    const char *name = e->policy->name;
+    if (json_object_size(e->others) > 0 || j->targets.count == RENEW_CHANGES_MAX) {
+        struct description why = prefix_list_describe(l, e);
+        if (json_object_size(e->others) > 0)
+            description_add(&why, ", ", "because it also protects %s*",
+                            json_object_iter_key(json_object_iter(e->others)));
+        else
+            description_add(&why, ", ", "because one command halts at most %d policies", RENEW_CHANGES_MAX);
+        (void)json_object_set_new(j->unhalted, name, json_string(why.text));
         return;
     }
 
+    j->changes.halt_policies[j->changes.halt_policy_count++] = name;
+    struct description lifts = {};
+    for (size_t i = 0; i < j->changes.halt_policy_count; i++)
+        description_add(&lifts, " ", "--lift-halt policy/%s", j->changes.halt_policies[i]);
+
     struct emergency_target *t = &j->targets.at[j->targets.count++];
-    *t = (struct emergency_target){.kind = "policy", .name = old, .option = "halt-policy"};
+    *t = (struct emergency_target){.kind = "policy", .name = name, .option = "halt-policy"};
+    if (strlen(lifts.text) > LIFTS_MAX)
+        lifts = printed_text("--lift-halt policy/%s", name);
     (void)snprintf(t->undo, sizeof(t->undo),
-                   "It has the older versions of that prefix. The administrators can undo both halts with `enfilade "
-                   "plan --lift-halt policy/%s --lift-halt policy/%s --sign`.",
-                   own, old);
-    j->changes.halt_policies[j->changes.halt_policy_count++] = old;
-    buf_printf(&j->equivalent, " --%s %s", t->option, old);
+                   "It is %s policy of %.130s*. The administrators can undo this with `enfilade plan %.*s --sign`.",
+                   e->kind == PREFIX_OLD ? "an old" : "another", l->prefix->prefix, LIFTS_MAX, lifts.text);
+    buf_printf(&j->equivalent, " --%s %s", t->option, name);
 }
 
 static int check_signer(struct job *j, struct err *err)
@@ -138,6 +154,43 @@ static int publish(struct job *j, struct err *err)
                    why.text);
 }
 
+/* Reading the stored versions can take seconds, so the halts that the documents justify do not wait for it. */
+static int halt_by_versions(struct job *j, struct err *ret_unlisted, struct err *err)
+{
+    const size_t count = j->targets.count;
+    (void)!halted_prefix_each(j->documents.shelf, j->documents.remote, &j->changes, halt_other_policy, j, ret_unlisted);
+    if (j->targets.count == count)
+        return 0;
+
+    document_unref(j->result.status);
+    j->result.status = NULL;
+    if (publish(j, err) != 0)
+        return err_wrap(err, err->code, "the prefix's own policy is halted, but policy %s may not be",
+                        j->targets.at[count].name);
+    return 0;
+}
+
+static int name_unhalted(const struct job *j, const struct err *unlisted, struct err *err)
+{
+    struct description operands = {};
+    for (EACH_MEMBER(i, j->unhalted)) {
+        (void)fprintf(stderr, "enfilade: not halted: %s. `enfilade halt policy/%s` halts it\n",
+                      json_string_value(json_object_iter_value(i)), json_object_iter_key(i));
+        description_add(&operands, " ", "policy/%s", json_object_iter_key(i));
+    }
+
+    if (operands.text[0] != '\0')
+        return err_set(err, ERR_USAGE,
+                       "some secrets of that prefix still open. To stop them too, run `enfilade halt %.600s`",
+                       operands.text);
+    if (unlisted->code != 0)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "it is unknown whether other policies have secrets of that prefix, so run this command again: "
+                       "%.500s",
+                       unlisted->text);
+    return 0;
+}
+
 static void put_json(const struct job *j, struct json *json)
 {
 
@@ -180,13 +233,22 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
 {
     TRY(tolerate_clock(j, err));
     TRY(resolve_with_policies(j, operands, err));
-    TRY(old_policies_load(&j->documents, &j->changes, err));
-    old_policies_each(j->documents.shelf, &j->changes, halt_old_policy, j);
+    TRY(halted_prefix_load(&j->documents, &j->changes, err));
+    TRY(halted_prefix_each(j->documents.shelf, NULL, &j->changes, halt_other_policy, j, err));
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
     CLEANUP_POINTER(document_unref)
     struct document *before = document_ref((struct document *)shelf_last_status(j->documents.shelf));
-    TRY(publish(j, err));
+
+    /* If one node is down, publishing fails although the others enforce the status. */
+    struct err unlisted = {}, partial = {};
+    if (publish(j, &partial) != 0 && j->result.status == NULL)
+        return err_set(err, partial.code, "%s", partial.text);
+    TRY(halt_by_versions(j, &unlisted, err));
+    if (partial.code != 0) {
+        (void)name_unhalted(j, &unlisted, &(struct err){});
+        return err_set(err, partial.code, "%s", partial.text);
+    }
 
     struct diagnostics_output o;
     diagnostics_output_begin(&o, json);
@@ -196,12 +258,8 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
         put_text(j, &o.out);
     const int exit_code = diagnostics_output_print(&o);
     closed_secrets_warn(&j->documents, &j->changes, before, j->result.status);
-    if (j->unhalted != NULL)
-        return err_set(err, ERR_USAGE,
-                       "at most %d policies can be halted at once, so old ones such as %s are still open. Run this "
-                       "command again with fewer names",
-                       RENEW_CHANGES_MAX, j->unhalted);
-    TRY(old_policies_check(j->documents.shelf, &j->changes, err));
+    TRY(name_unhalted(j, &unlisted, err));
+    TRY(halted_prefix_check_old(j->documents.shelf, &j->changes, err));
     return exit_code;
 }
 
@@ -216,7 +274,8 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
                                          .signs_status = true,
                                          .accepts_minority = true, /* check_majority explains it */
                                          .skips_bad_envelopes = true};
-    struct job j = {.command = e, .changes = {.is_emergency = true}};
+    json_auto_t *unhalted = json_object();
+    struct job j = {.command = e, .changes = {.is_emergency = true}, .unhalted = unhalted};
     if (!loader_is_connected(source.config, NULL))
         return err_set(err, ERR_USAGE,
                        "%s cannot be read, or is not connected. Run this command as root on a host that runs the "

@@ -22,7 +22,7 @@ struct emergency_target {
     const char *kind;   /* such as "workload" */
     const char *name;   /* NULL for the whole network */
     const char *option; /* of `document status`, which has the same effect */
-    char undo[512];     /* a sentence that says how the effect is undone, or that it cannot be */
+    char undo[1100];    /* a sentence that says how the effect is undone, or that it cannot be */
 };
 
 struct emergency_targets {

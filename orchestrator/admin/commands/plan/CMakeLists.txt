@@ -14,6 +14,7 @@ target_sources(enfilade-admin PRIVATE
   plan_first_policy.c
   plan_fleets.c
   plan_fit.c
+  plan_further.c
   plan_hardware.c
   plan_inventory.c
   plan_lookup.c

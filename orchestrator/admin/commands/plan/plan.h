@@ -18,9 +18,12 @@ struct plan_access {         /* what `add` and `remove` ask of the policies; eac
     bool is_for_keys;        /* the policies of `teams` are for signing keys */
 
     struct json_t *approvers;  /* [{"target": PREFIX or policy/NAME, "name": PERSON, "devices": [WORKLOAD]}], sorted */
+    struct json_t *kept;       /* {POLICY: true}: further policies that do not get their prefix's approvers */
     struct json_t *successors; /* {APPROVER: PERSON or null}, in the policies of `targets`, or in all without any */
     struct json_t *waits;      /* [{"target": PREFIX or policy/NAME, "within_s": how long its requests wait}] */
 };
+
+#define PLAN_KEEP "keep" /* as in --approvers policy/NAME=keep */
 
 /* Returns NAME if the target is policy/NAME, and otherwise NULL. */
 const char *plan_target_policy(const char *target);

@@ -202,7 +202,7 @@ static struct description advise_enrolling(const struct document *policy, const 
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
     struct description targets = {""}, text = {""};
-    if (claim.is_claimed)
+    if (claim.is_claimed && !claim.is_further)
         description_add(&targets, "", "%s", claim.text);
     if (targets.text[0] == '\0' || claim.is_old)
         description_add(&targets, ",", "policy/%s", policy->name);
@@ -491,17 +491,23 @@ static void edit_other(struct admission *a, const char *policy, json_t *workload
 static void edit_old_policy(struct admission *a, const char *policy, const char *own, json_t *admitted)
 {
     const struct document *old = plan_find_policy(a->plan, policy)->document;
-    json_auto_t *entries = policy_entries_list(old), *rules = policy_draft_tree(old), *workloads = json_object();
+    json_auto_t *entries = policy_entries_list(old), *workloads = json_object();
     for (EACH_MEMBER(i, admitted))
         if (json_array_size(json_object_get(entries, json_object_iter_key(i))) > 0)
             (void)json_object_set(workloads, json_object_iter_key(i), json_object_iter_value(i));
-    if (json_object_size(workloads) == 0 || !pcr_alternatives_add(rules, workloads))
+    if (json_object_size(workloads) == 0)
         return;
 
-    json_t *own_rules = tree_of(a, plan_find_policy(a->plan, own)->document);
+    /* A workload for which the trial has no room is compared with its present entries, which the edit would copy. */
+    struct planned_policy trial = {.document = document_ref((struct document *)old)};
+    for (size_t count = json_object_size(workloads); count > 0; count /= 2)
+        if (add_first(a, &trial, tree_of(a, old), workloads, count, &(struct err){}) == 0)
+            break;
+
     for (EACH_MEMBER(i, admitted))
-        if (!policy_demands_includes(rules, own_rules, json_object_iter_key(i)))
+        if (!policy_demands_includes(trial.document, plan_find_policy(a->plan, own)->document, json_object_iter_key(i)))
             (void)json_object_del(workloads, json_object_iter_key(i));
+    document_unref(trial.document);
     if (json_object_size(workloads) > 0)
         edit_other(a, policy, workloads);
 }
@@ -513,7 +519,7 @@ static void edit_old_policies(struct admission *a, json_t *edited)
     for (EACH_MEMBER(i, edited)) {
         const struct planned_policy *draft = plan_find_policy(a->plan, json_object_iter_key(i));
         const struct policy_prefix claim = policy_prefix_of(draft->document);
-        if (claim.is_claimed && plan_policy_differs(a->plan, draft))
+        if (policy_prefix_is_own(&claim) && plan_policy_differs(a->plan, draft))
             merge(a, prefixes, json_pack("{sb}", claim.text, true));
     }
 

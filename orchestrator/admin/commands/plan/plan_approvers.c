@@ -11,9 +11,11 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/change/change_signatures.h"
-#include "orchestrator/admin/commands/plan/plan_targets.h"
+#include "orchestrator/admin/commands/plan/plan_further.h"
 #include <inttypes.h>
+#include <stdio.h>
 
 #define FIRST_SET "people"
 #define FIRST_COUNT 2u
@@ -261,7 +263,7 @@ static int edit_wait(const struct edit *e, json_t *rules, struct err *err)
     return 0;
 }
 
-/* ---- all policies */
+/* ---- one policy */
 
 static int edit_policy(const struct edit *e, struct planned_policy *draft, struct err *err)
 {
@@ -285,47 +287,137 @@ static int edit_policy(const struct edit *e, struct planned_policy *draft, struc
     return json_equal(before, rules) ? 0 : policy_draft_replace(&draft->document, rules, e->plan->now_ms, err);
 }
 
-/* Sets ret[POLICY] to those rows of the option whose target covers it, in their order. */
-static int sort_rows(const struct planning *p, const struct prefix_policies *s, const char *option, const json_t *rows,
+/* Sets ret[POLICY] to those rows of the option whose target covers it, in their order. A policy that is halted would
+ * otherwise open its versions without approvals once the halt is lifted. */
+static int sort_rows(struct planning *p, const struct prefix_policies *s, const char *option, const json_t *rows,
                      json_t *ret, struct err *err)
 {
-    /* An old policy that is halted would otherwise open its versions without approvals once the halt is lifted. */
-    CLEANUP(prefix_policies_done) struct prefix_policies with_halted;
-    plan_targets_open_with_halted(p, &with_halted);
-
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
-        if (plan_targets_resolve(p, s, target) == NULL)
+        struct plan_targets covered = {};
+        const bool is_found = plan_targets_add(p, target, &covered, err) == 0;
+        if (!is_found || (plan_target_policy(target) == NULL && plan_targets_resolve(p, s, target) == NULL))
             return err_set(err, ERR_CONFIG,
                            "--%s: %s stands for no policy that is in force. A prefix gets its own policy with "
                            "--team PREFIX=OWNER",
                            option, target);
 
-        for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
-             draft++) {
-            if (!plan_targets_covers(p, s, target, draft) && !plan_targets_covers(p, &with_halted, target, draft))
-                continue;
-            if (json_object_get(ret, draft->document->name) == NULL)
-                (void)json_object_set_new(ret, draft->document->name, json_array());
-            (void)json_array_append(json_object_get(ret, draft->document->name), json_array_get(rows, i));
+        for (size_t k = 0; k < covered.count; k++) {
+            const char *name = covered.at[k]->document->name;
+            if (json_object_get(ret, name) == NULL)
+                (void)json_object_set_new(ret, name, json_array());
+            (void)json_array_append(json_object_get(ret, name), json_array_get(rows, i));
         }
     }
     return 0;
 }
 
+/* ---- the further policies of a prefix */
+
+static bool is_undecided(void *decided, const struct prefix_entry *e, const struct document *)
+{
+    return json_object_get(decided, e->policy->name) == NULL;
+}
+
+/* A further policy may unlock disks, whose machines could not boot while they wait for people. So the signers decide.
+ */
+static int check_prefix(const struct planning *p, const struct prefix_policies *all, const struct root_owner *o,
+                        json_t *decided, struct err *err)
+{
+    CLEANUP(prefix_list_done) struct prefix_list l = {};
+    prefix_list_init(&l, all, o, (struct prefix_filter){is_undecided, decided});
+    TRY(plan_further_search(p, &l, err));
+
+    const char *first = NULL;
+    for (const struct prefix_entry *e = l.at; e < l.at + l.count; e++) {
+        if (e->kind <= PREFIX_OLD || prefix_list_is_removed(&l, e))
+            continue;
+
+        first = first != NULL ? first : e->policy->name;
+        (void)fprintf(stderr, "enfilade: undecided: policy/%s. Secrets of %s* can also be under %s%s\n",
+                      e->policy->name, o->prefix, prefix_list_describe(&l, e).text,
+                      json_object_size(e->others) > 0 ? ". It protects other prefixes too" : "");
+    }
+    if (first == NULL)
+        return 0;
+
+    return err_set(err, ERR_CONFIG,
+                   "these approvers would not apply to the other policies of %s*. Decide about each one above: add "
+                   "--approvers policy/%s=NAME,NAME to give it approvers too, or --approvers policy/%s=" PLAN_KEEP
+                   " to leave it as it is. Leave a policy that unlocks disks or serves other unattended starts",
+                   o->prefix, first, first);
+}
+
+static int check_further(const struct planning *p, json_t *joining, struct err *err)
+{
+    const struct plan_access *access = p->options->access;
+    CLEANUP(prefix_policies_done) struct prefix_policies all = {};
+    plan_targets_open_with_halted(p, &all);
+
+    json_auto_t *decided = json_copy(joining), *targets = json_object();
+    for (EACH_MEMBER(i, access->kept)) {
+        const char *name = json_object_iter_key(i);
+        if (prefix_policies_find(&all, name) == NULL)
+            return err_set(err, ERR_CONFIG, "--approvers policy/%s=" PLAN_KEEP ": the network has no such policy",
+                           name);
+        if (json_object_get(joining, name) != NULL)
+            return err_set(err, ERR_USAGE, "--approvers gives %s approvers, so it cannot also keep that policy",
+                           policy_label(&all, name).text);
+        (void)json_object_set_new(decided, name, json_true());
+    }
+
+    for (size_t i = 0; i < json_array_size(access->approvers); i++)
+        (void)json_object_set_new(
+            targets, json_string_value(json_object_get(json_array_get(access->approvers, i), "target")), json_true());
+    for (const struct root_owner *o = all.root->owners; o < all.root->owners + all.root->owner_count; o++)
+        if (json_object_get(targets, o->prefix) != NULL)
+            TRY(check_prefix(p, &all, o, decided, err));
+    return 0;
+}
+
+struct replacing {
+    json_t *successors, *replaced;
+};
+
+static const char *find_leaver(void *replacing, const struct document *policy, const struct document *)
+{
+    const struct replacing *r = replacing;
+    for (size_t i = 0; i < policy->policy.approver_set_count; i++) {
+        const struct approver_set *set = &policy->policy.approver_sets[i];
+        for (const struct approver *who = set->people; who < set->people + set->count; who++)
+            if (json_object_get(r->successors, change_key_name(policy->network, &who->key)) != NULL)
+                return change_key_name(policy->network, &who->key);
+    }
+    return NULL;
+}
+
+static int replace_in(void *replacing, struct planned_policy *draft, struct err *err)
+{
+    const struct replacing *r = replacing;
+    return json_object_set(r->replaced, draft->document->name, r->successors) == 0 ? 0 : err_nomem(err);
+}
+
+/* ---- all policies */
+
 /* Sets replaced[POLICY] for the policies of --for, or else for all that are in force and that an owner can sign. */
-static void find_replaced(const struct planning *p, const struct prefix_policies *s, json_t *replaced)
+static int find_replaced(struct planning *p, const struct prefix_policies *s, json_t *replaced, struct err *err)
 {
     const struct plan_access *access = p->options->access;
     for (size_t i = 0; json_object_size(access->targets) == 0 && i < s->count; i++)
         if (!policy_approvers_is_orphaned(s->root, s->at[i].document))
             (void)json_object_set(replaced, s->at[i].document->name, access->successors);
 
-    for (EACH_MEMBER(i, access->targets))
-        for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
-             draft++)
-            if (plan_targets_covers(p, s, json_object_iter_key(i), draft))
-                (void)json_object_set(replaced, draft->document->name, access->successors);
+    struct plan_targets targets;
+    struct replacing r = {access->successors, replaced};
+    TRY(plan_targets_find_with_old(p, &targets, err));
+    for (size_t i = 0; i < targets.count; i++)
+        TRY(replace_in(&r, targets.at[i], err));
+
+    const struct plan_tightening t = {find_leaver, replace_in, &r, "approve the opening of", "", &targets};
+    for (const struct root_owner *o = s->root->owners; o < s->root->owners + s->root->owner_count; o++)
+        if (json_object_get(access->targets, o->prefix) != NULL)
+            TRY(plan_further_tighten(p, o, &t, err));
+    return 0;
 }
 
 /* An old policy may lack the approvers that the prefix has now, so only its own policy must have some. */
@@ -335,7 +427,9 @@ static int check_waits(const struct planning *p, const struct prefix_policies *s
     const json_t *rows = p->options->access->waits;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
-        const struct document *own = plan_targets_resolve(p, s, target)->document;
+        const char *name = plan_target_policy(target);
+        const struct document *own =
+            (name != NULL ? plan_find_policy(p, name) : plan_targets_resolve(p, s, target))->document;
         if (own->policy.approver_set_count == 0 && json_object_get(joining, own->name) == NULL)
             return err_set(err, ERR_CONFIG, "--wait-for-approval: %s has no approvers. Name them with --approvers",
                            target);
@@ -343,15 +437,16 @@ static int check_waits(const struct planning *p, const struct prefix_policies *s
     return 0;
 }
 
-static int find_policies(const struct planning *p, json_t *joining, json_t *waits, json_t *replaced, struct err *err)
+static int find_policies(struct planning *p, json_t *joining, json_t *waits, json_t *replaced, struct err *err)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     plan_targets_open_policies(p, &s);
     if (json_object_size(p->options->access->successors) > 0)
-        find_replaced(p, &s, replaced);
+        TRY(find_replaced(p, &s, replaced, err));
 
     TRY(sort_rows(p, &s, "approvers", p->options->access->approvers, joining, err));
     TRY(sort_rows(p, &s, "wait-for-approval", p->options->access->waits, waits, err));
+    TRY(check_further(p, joining, err));
     return check_waits(p, &s, joining, err);
 }
 
@@ -372,9 +467,7 @@ int plan_approvers(struct planning *p, struct err *err)
         json_array_size(access->approvers) + json_array_size(access->waits) + json_object_size(access->successors) == 0)
         return 0;
 
-    struct plan_targets checked;
     json_auto_t *joining = json_object(), *waits = json_object(), *replaced = json_object(), *found = json_object();
-    TRY(plan_targets_find(p, false, &checked, err));
     TRY(find_policies(p, joining, waits, replaced, err));
 
     for (size_t i = 0; i < p->policy_count; i++) {
@@ -390,11 +483,12 @@ int plan_approvers(struct planning *p, struct err *err)
         const bool is_concerned = e.joining != NULL || (is_edited && d->policy.approver_set_count > 0);
         const int rc = is_concerned ? edit_policy(&e, draft, err) : 0;
         if (rc != 0)
-            return err_wrap(err, rc, "the approvers of policy %s stay as they are", draft->document->name);
+            return err_wrap(err, rc, "the approvers of %s stay as they are",
+                            plan_targets_label(p, draft->document->name).text);
     }
 
     for (EACH_MEMBER(i, access->successors))
         if (json_object_get(found, json_object_iter_key(i)) == NULL)
-            return refuse_unknown(json_object_iter_key(i), checked.count > 0, err);
+            return refuse_unknown(json_object_iter_key(i), json_object_size(access->targets) > 0, err);
     return 0;
 }

@@ -16,7 +16,9 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/plan_fleets.h"
+#include "orchestrator/admin/commands/plan/plan_further.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
@@ -30,6 +32,7 @@ struct newcomer {
     json_t *sources;    /* {POLICY: [EVIDENCE]} */
     const char *chosen; /* the source that the arguments name, or "" */
     bool is_enrolled, may_be_weaker;
+    bool follows_own; /* the draft gets what the prefix's own policy has for it */
 };
 
 static void newcomer_done(struct newcomer *n)
@@ -229,8 +232,8 @@ static struct description list_patterns(const struct policy *policy, const char 
     return text;
 }
 
-/* Takes the `source` factors if there are any, and otherwise the request. An old policy need not ask for more than
- * the owners have accepted in the prefix's own. */
+/* Takes the `source` factors if there are any, and otherwise the request. An old or further policy need not ask for
+ * more than the owners have accepted in the prefix's own. */
 static int replace_weaker(const struct newcomer *n, const json_t *source, struct planned_policy *draft, struct err *err)
 {
     json_t *factor = pcr_factors_fewest(source);
@@ -244,12 +247,12 @@ static int replace_weaker(const struct newcomer *n, const json_t *source, struct
 
     /* Unless an enrolled workload asks for more, a pattern is simply how this policy admits its workloads. */
     json_auto_t *entries = policy_entries_list(draft->document);
-    const bool asks_for_more = n->is_enrolled && (n->reported != NULL || n->chosen[0] != '\0');
+    const bool asks_for_more = n->is_enrolled && (n->reported != NULL || n->chosen[0] != '\0' || n->follows_own);
     if (!asks_for_more && json_object_get(entries, n->device.id) == NULL)
         return 0;
 
     struct err why = {0};
-    const bool may_be_weaker = n->may_be_weaker || policy_prefix_of(draft->document).is_old;
+    const bool may_be_weaker = n->may_be_weaker || n->follows_own || policy_prefix_of(draft->document).is_old;
     const int rc = edit(
         n, (struct pcr_newcomer){n->device.id, values, factor, may_be_weaker, .replaces = true, .arg = n}, draft, &why);
     if (rc == ERR_NOMEM)
@@ -272,10 +275,11 @@ static int replace_weaker(const struct newcomer *n, const json_t *source, struct
 
 static int explain(const struct newcomer *n, const char *policy, const struct err *why, struct err *err)
 {
+    const struct description label = plan_targets_label(n->plan, policy);
     if (why->code == ERR_EVIDENCE)
-        return err_set(err, ERR_CONFIG, "%s cannot enter policy %s: %s. To admit it as it is, add --weaker-evidence %s",
-                       n->device.id, policy, why->text, n->device.id);
-    return err_set(err, why->code, "%s cannot enter policy %s: %s. " PLAN_BY_HAND, n->device.id, policy, why->text);
+        return err_set(err, ERR_CONFIG, "%s cannot enter %s: %s. To admit it as it is, add --weaker-evidence %s",
+                       n->device.id, label.text, why->text, n->device.id);
+    return err_set(err, why->code, "%s cannot enter %s: %s. " PLAN_BY_HAND, n->device.id, label.text, why->text);
 }
 
 static void hint_at_other_values(const struct newcomer *n, const char *policy, const json_t *own)
@@ -309,8 +313,8 @@ static int enter(const struct newcomer *n, const json_t *source, struct planned_
 static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
     if (policy_fleet_is_in(&draft->document->policy))
-        return err_set(err, ERR_CONFIG, "%s cannot enter policy %s, which admits a fleet. " PLAN_FLEETS_RULE,
-                       n->device.id, draft->document->name);
+        return err_set(err, ERR_CONFIG, "%s cannot enter %s, which admits a fleet. " PLAN_FLEETS_RULE, n->device.id,
+                       plan_targets_label(n->plan, draft->document->name).text);
 
     json_auto_t *entries = n->reported == NULL ? policy_entries_list(draft->document) : NULL;
     const json_t *own = json_object_get(entries, n->device.id);
@@ -357,8 +361,7 @@ static bool copy_entry(struct newcomer admitted, const struct document *own, str
         0)
         return false;
 
-    json_auto_t *rules = policy_draft_tree(old->document), *own_rules = policy_draft_tree(own);
-    return policy_demands_includes(rules, own_rules, n->device.id);
+    return policy_demands_includes(old->document, own, n->device.id);
 }
 
 /* The description names an old policy that is left out. */
@@ -387,6 +390,115 @@ static int tighten_old_policy(const struct newcomer *n, struct planned_policy *o
     return 0;
 }
 
+/* ---- the further policies of a prefix */
+
+struct newcomers {
+    struct newcomer *at;
+    size_t count;
+};
+
+static void newcomers_done(struct newcomers *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        newcomer_done(&all->at[i]);
+}
+
+struct stricter {
+    const struct newcomers *all;
+    json_t *entries; /* of the prefix's own policy, only for the workloads that it checks more strictly from now on */
+};
+
+static uint32_t demanded_pcrs(const json_t *entry)
+{
+    return pcr_factors_listed(pcr_factors_fewest(entry));
+}
+
+/* A further policy may check less on purpose, so it stays as it is if a workload only gains a prefix or a kernel. */
+static bool is_stricter(const struct newcomer *n, const struct document *before, const json_t *entry)
+{
+    if (!n->is_enrolled || n->may_be_weaker || pcr_factors_fewest(entry) == NULL)
+        return false;
+    if (before == NULL || access_workloads_match(&before->policy, &n->device, NULL) == ADMITTED_NO)
+        return n->reported != NULL;
+    return access_workloads_passes_with_less(&before->policy, &n->device, demanded_pcrs(entry));
+}
+
+/* A policy for guests does not ask for the workload's key, so a copy of that key gains nothing there. */
+static bool checks_less(const struct stricter *s, const struct newcomer *n, const struct document *policy)
+{
+    const json_t *entry = json_object_get(s->entries, n->device.id);
+    return entry != NULL && access_workloads_passes_with_less(&policy->policy, &n->device, demanded_pcrs(entry)) &&
+           policy_devices_admission(policy, n->device.id) == DEVICE_ADMITTED;
+}
+
+static const char *find_less_checked(void *stricter, const struct document *policy, const struct document *envelope)
+{
+    const struct stricter *s = stricter;
+    const struct envelope *e = envelope != NULL ? &envelope->envelope : NULL;
+    const struct admission_question q = {&policy->policy, e, .assumes_conditions = true};
+    for (const struct newcomer *n = s->all->at; n < s->all->at + s->all->count; n++)
+        if (checks_less(s, n, policy) && admission_may_open(&q, &n->device))
+            return n->device.id;
+    return NULL;
+}
+
+static int tighten_further(void *stricter, struct planned_policy *draft, struct err *err)
+{
+    const struct stricter *s = stricter;
+    for (size_t i = 0; i < s->all->count; i++) {
+        struct newcomer n = s->all->at[i];
+        if (!checks_less(s, &n, draft->document))
+            continue;
+
+        struct err why = {};
+        const json_t *entry = json_object_get(s->entries, n.device.id);
+        n.follows_own = true;
+        if (replace_weaker(&n, entry, draft, &why) != 0)
+            return err_set(err, why.code == ERR_EVIDENCE ? ERR_CONFIG : why.code,
+                           "policy %s cannot be made as strict for %s as its prefix's: %s. To leave it as it is, add "
+                           "--weaker-evidence %s",
+                           draft->document->name, n.device.id, why.text, n.device.id);
+
+        n.may_be_weaker = true; /* the owners have accepted this evidence for the prefix */
+        if (enter_source(&n, entry, draft, &why) != 0)
+            return explain(&n, draft->document->name, &why, err);
+    }
+    return 0;
+}
+
+static const struct planned_policy *find_own(const struct planning *p, const struct root_owner *o)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s = {};
+    plan_targets_open_policies(p, &s);
+    return plan_targets_resolve(p, &s, o->prefix);
+}
+
+static int tighten_prefix(struct planning *p, const struct root_owner *o, const struct newcomers *all,
+                          const struct plan_targets *done, struct err *err)
+{
+    const struct planned_policy *own = find_own(p, o);
+    if (own == NULL)
+        return 0;
+
+    const struct document *before = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(own->document->name));
+    json_auto_t *entries = policy_entries_list(own->document), *chosen = json_object();
+    for (const struct newcomer *n = all->at; n < all->at + all->count; n++)
+        if (is_stricter(n, before, json_object_get(entries, n->device.id)))
+            (void)json_object_set(chosen, n->device.id, json_object_get(entries, n->device.id));
+    if (json_object_size(chosen) == 0)
+        return 0;
+
+    struct stricter s = {all, chosen};
+    const struct plan_tightening t = {
+        find_less_checked,
+        tighten_further,
+        &s,
+        "open",
+        "That policy checks less of the workload than it has enrolled. To accept that, name it with --weaker-evidence",
+        done};
+    return plan_further_tighten(p, o, &t, err);
+}
+
 /* ---- all workloads */
 
 struct destinations {
@@ -400,45 +512,47 @@ static const struct planned_policy *find_successor(const struct plan_targets *ta
     const struct policy_prefix claim = policy_prefix_of(old);
     for (size_t i = 0; claim.is_old && i < targets->count; i++) {
         const struct policy_prefix other = policy_prefix_of(targets->at[i]->document);
-        if (other.is_claimed && !other.is_old && str_equal(other.text, claim.text))
+        if (policy_prefix_is_own(&other) && str_equal(other.text, claim.text))
             return targets->at[i];
     }
     return NULL;
 }
 
-static int enter_workload(const struct planning *p, size_t index, json_t *sources, const struct destinations *to,
-                          struct err *err)
+static int newcomer_init(struct newcomer *n, const struct planning *p, size_t index, json_t *sources, struct err *err)
 {
     const struct plan_access *access = p->options->access;
     const char *name = p->file->workloads[index].name;
-    CLEANUP(newcomer_done)
-    struct newcomer n = {.plan = p,
-                         .chosen = json_string_value(json_object_get(access->entering, name)),
-                         .may_be_weaker = json_object_get(access->weaker, name) != NULL};
+    *n = (struct newcomer){.plan = p,
+                           .chosen = json_string_value(json_object_get(access->entering, name)),
+                           .may_be_weaker = json_object_get(access->weaker, name) != NULL};
 
     /* What the policies have under the name of a new workload was meant for an earlier one. */
-    n.is_enrolled = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(name), &n.device, NULL) == 0;
-    if (n.is_enrolled)
-        n.sources = json_incref(json_object_get(sources, name));
+    n->is_enrolled = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(name), &n->device, NULL) == 0;
+    if (n->is_enrolled)
+        n->sources = json_incref(json_object_get(sources, name));
 
     const struct join_request *q = &p->requests[index];
     if (q->body.len > 0) {
-        n.device = q->device;
-        n.reported = pcr_factors_enrolled(buf_view(&q->evidence));
-    } else if (!n.is_enrolled) {
+        n->device = q->device;
+        n->reported = pcr_factors_enrolled(buf_view(&q->evidence));
+    } else if (!n->is_enrolled) {
         return err_set(err, ERR_NOT_FOUND, "workload %s is not enrolled, and has no request", name);
     }
+    return 0;
+}
 
+static int enter_workload(const struct newcomer *n, const struct destinations *to, struct err *err)
+{
     for (size_t i = 0; i < to->targets.count; i++)
-        TRY(enter_policy(&n, to->targets.at[i], err));
+        TRY(enter_policy(n, to->targets.at[i], err));
     for (size_t i = 0; i < to->with_old.count; i++) {
         const struct planned_policy *own = find_successor(&to->targets, to->with_old.at[i]->document);
         if (own != NULL)
-            TRY(tighten_old_policy(&n, to->with_old.at[i], own, err));
+            TRY(tighten_old_policy(n, to->with_old.at[i], own, err));
     }
     for (EACH_MEMBER(i, to->following))
-        enter_old_policy(&n, plan_find_policy(p, json_object_iter_key(i)),
-                         plan_find_policy(p, json_string_value(json_object_iter_value(i))));
+        enter_old_policy(n, plan_find_policy(n->plan, json_object_iter_key(i)),
+                         plan_find_policy(n->plan, json_string_value(json_object_iter_value(i))));
     return 0;
 }
 
@@ -465,8 +579,8 @@ int plan_enter(struct planning *p, struct err *err)
 
     struct destinations to;
     TRY(fetch_requests(p, err));
-    TRY(plan_targets_find(p, true, &to.targets, err));
-    TRY(plan_targets_find(p, false, &to.with_old, err));
+    TRY(plan_targets_find(p, &to.targets, err));
+    TRY(plan_targets_find_with_old(p, &to.with_old, err));
     TRY(plan_reuse_workloads(p, &to.targets, err));
 
     json_auto_t *following = plan_old_policies_find(p, access->targets);
@@ -475,8 +589,20 @@ int plan_enter(struct planning *p, struct err *err)
     to.following = following;
 
     json_auto_t *sources = list_sources(p);
-    for (size_t i = 0; i < p->file->workloads_count; i++)
-        if (json_object_get(access->entering, p->file->workloads[i].name) != NULL)
-            TRY(enter_workload(p, i, sources, &to, err));
+    CLEANUP(newcomers_done) struct newcomers all = {};
+    all.at = alloc_in(&p->memory, json_object_size(access->entering), sizeof(*all.at));
+    for (size_t i = 0; i < p->file->workloads_count; i++) {
+        if (json_object_get(access->entering, p->file->workloads[i].name) == NULL)
+            continue;
+
+        struct newcomer *n = &all.at[all.count++];
+        TRY(newcomer_init(n, p, i, sources, err));
+        TRY(enter_workload(n, &to, err));
+    }
+
+    const struct root *root = &plan_final_root(p)->root;
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (json_object_get(access->targets, root->owners[i].prefix) != NULL)
+            TRY(tighten_prefix(p, &root->owners[i], &all, &to.with_old, err));
     return 0;
 }

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/cli.h"
 #include <stdio.h>
@@ -73,7 +74,7 @@ static int copy_policy(struct planning *p, const struct document *from, const st
     return plan_add_rules(p, from->name, rules, &claim, err);
 }
 
-/* A key that has policies already gets only a copy of the prefix's own policy, and from a file none. */
+/* A key that has policies already gets only copies of those that name the prefix, and from a file none. */
 static int copy_policies(struct planning *p, const struct prefix_policies *before, const struct root_owner *owner,
                          struct err *err)
 {
@@ -93,7 +94,9 @@ static int copy_policies(struct planning *p, const struct prefix_policies *befor
         const struct policy_prefix claim =
             is_own ? policy_prefix_claim(owner->prefix) : policy_prefix_of(draft->document);
         const struct note_key *old = policy_owners_find(draft->document, former->key.public);
-        if (old != NULL && (is_own || (copies_all && !claim.is_claimed)))
+        const bool is_further = claim.is_further && str_equal(claim.text, owner->prefix);
+        if (old != NULL && (is_own || (copies_all && !claim.is_claimed) ||
+                            (is_further && !plan_is_halted(p, "policy", draft->document->name))))
             TRY(copy_policy(p, draft->document, old, &owner->key, claim, err));
     }
     return 0;

@@ -51,9 +51,9 @@ static int fit(struct planning *p, const char *prefix, const struct policy_shape
     struct err why = {.code = 0};
     if (policy_fit_rules(old->document, roster, p->status, best, &rules, &why) != 0)
         return err_set(err, why.code,
-                       "policy %s of the names %s* cannot be fitted, because %s. Write a new policy instead (manual: "
+                       "%s cannot be fitted, because %s. Write a new policy instead (manual: "
                        "Fit a policy to the network). " PLAN_BY_HAND,
-                       old->document->name, prefix, why.text);
+                       plan_targets_label(p, old->document->name).text, why.text);
 
     struct policy_prefix claim = policy_prefix_claim(prefix);
     TRY(plan_add_rules(p, prefix[0] != '\0' ? prefix : old->document->name, rules, &claim, err));

@@ -29,13 +29,13 @@ static bool excludes(const struct document *fleet, const struct document *other)
 static int check_prefix(const struct planning *p, const struct document *next, struct err *err)
 {
     const struct policy_prefix claim = policy_prefix_of(next);
-    for (size_t i = 0; claim.is_claimed && i < p->policy_count; i++) {
+    for (size_t i = 0; claim.is_claimed && !claim.is_further && i < p->policy_count; i++) {
         const struct document *other = p->policies[i].document;
         if (!excludes(next, other) && !excludes(other, next))
             continue;
 
         const struct policy_prefix other_claim = policy_prefix_of(other);
-        if (other_claim.is_claimed && str_equal(other_claim.text, claim.text))
+        if (other_claim.is_claimed && !other_claim.is_further && str_equal(other_claim.text, claim.text))
             return err_set(err, ERR_CONFIG,
                            "the policies %s and %s serve the names %s*, and only one admits a fleet. " PLAN_FLEETS_RULE,
                            next->name, other->name, claim.text);

@@ -1,18 +1,11 @@
 /* plan_leave: takes the workloads of `enfilade remove --for` out of policies, if that really ends their access. */
-#include "common/base/cleanup.h"
-#include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
-#include "orchestrator/admin/analysis/policy_prefixes.h"
-#include "orchestrator/admin/base/printed.h"
-#include "orchestrator/admin/commands/plan/plan_targets.h"
-#include <inttypes.h>
-#include <stdio.h>
-
-#define SECRETS_SHOWN 20u
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/plan/plan_further.h"
 
 int plan_leave_policy(const struct planning *p, const char *workload, struct planned_policy *draft, struct err *err)
 {
@@ -22,87 +15,55 @@ int plan_leave_policy(const struct planning *p, const char *workload, struct pla
     return policy_draft_replace(&draft->document, rules, p->now_ms, err);
 }
 
+struct leavers {
+    const struct planning *plan;
+    struct device *at;
+    size_t count;
+    json_t *unenrolled; /* {NAME: true} */
+};
+
 static int leave_policy(const struct planning *p, const struct device *d, struct planned_policy *draft, struct err *err)
 {
     TRY(plan_leave_policy(p, d->id, draft, err));
     if (access_workloads_match(&draft->document->policy, d, NULL) == ADMITTED_NO)
         return 0;
     return err_set(err, ERR_CONFIG,
-                   "policy %s would still admit %s, by a pattern or without asking for its name. Edit that policy, or "
+                   "%s would still admit %s, by a pattern or without asking for its name. Edit policies/%s.yaml, or "
                    "revoke the workload with `enfilade remove %s`. " PLAN_BY_HAND,
-                   draft->document->name, d->id, d->id);
+                   plan_targets_label(p, draft->document->name).text, d->id, draft->document->name, d->id);
 }
 
-/* ---- versions under other policies */
+/* ---- further policies */
 
-struct search {
-    const struct root_owner *owner;
-    const struct device *device;
-    json_t *found; /* {"SECRET under policy POLICY": the highest version} */
-};
-
-static bool admits(const struct policy *policy, const struct device *d)
+/* `envelope` may be NULL. */
+static bool admits(const struct document *policy, const struct document *envelope, const struct device *d)
 {
-    return access_workloads_match(policy, d, NULL) != ADMITTED_NO;
+    const struct envelope *e = envelope != NULL ? &envelope->envelope : NULL;
+    return admission_may_open(&(struct admission_question){&policy->policy, e, .assumes_conditions = true}, d);
 }
 
-static bool is_open(void *search, const struct document *policy, const struct root_owner *o)
+static const char *find_admitted(void *leavers, const struct document *policy, const struct document *envelope)
 {
-    const struct search *s = search;
-    return o == s->owner && admits(&policy->policy, s->device) && !mutant("LEAVE_VERSIONS");
+    const struct leavers *l = leavers;
+    for (const struct device *d = l->at; d < l->at + l->count; d++)
+        if (admits(policy, envelope, d))
+            return d->id;
+
+    json_auto_t *entries = json_object_size(l->unenrolled) > 0 ? policy_entries_list(policy) : NULL;
+    for (EACH_MEMBER(i, l->unenrolled))
+        if (json_object_get(entries, json_object_iter_key(i)) != NULL)
+            return json_object_iter_key(i);
+    return NULL;
 }
 
-static void note_version(void *search, const struct prefix_version *v)
+static int leave_further(void *leavers, struct planned_policy *draft, struct err *err)
 {
-    const struct search *s = search;
-    const struct document *d = v->envelope;
-    const struct policy *policy = &v->policy->policy;
-    if (!admission_may_open(&(struct admission_question){policy, &d->envelope, .assumes_conditions = true}, s->device))
-        return;
-
-    const struct description what = printed_text("%s under policy %s", d->envelope.secret_name, policy->name);
-    if ((uint64_t)json_integer_value(json_object_get(s->found, what.text)) < d->version)
-        (void)json_object_set_new(s->found, what.text, json_integer((json_int_t)d->version));
-}
-
-static int refuse(const struct search *s, const char *advice, struct err *err)
-{
-    size_t count = 0;
-    for (EACH_MEMBER(i, s->found))
-        if (count++ < SECRETS_SHOWN)
-            (void)fprintf(stderr, "enfilade: %s could still open %s, up to version %" PRIu64 "\n", s->device->id,
-                          json_object_iter_key(i), (uint64_t)json_integer_value(json_object_iter_value(i)));
-
-    return err_set(err, ERR_CONFIG,
-                   "%s would keep access to %zu secret%s of %s* under other policies, including removed ones that can "
-                   "be restored. %s",
-                   s->device->id, count, description_plural(count), s->owner->prefix, advice);
-}
-
-static int check_prefix(struct planning *p, const struct root_owner *o, const struct device *d, struct err *err)
-{
-    CLEANUP(prefix_policies_done) struct prefix_policies policies;
-    plan_targets_open_policies(p, &policies);
-
-    json_auto_t *found = json_object();
-    struct search s = {o, d, found};
-    struct policy_prefixes_search search = {&policies, 1, false, is_open, note_version, &s};
-    TRY(policy_prefixes_find(p->live->remote, &search, err));
-    if (json_object_size(found) > 0)
-        return refuse(&s,
-                      "Put each again with the --policy of its prefix, and run `enfilade secret withdraw NAME --before "
-                      "N` with the new version. Or take the workload out of those policies too, by adding policy/NAME "
-                      "to --for",
-                      err);
-
-    search.is_for_former_owners = true;
-    TRY(policy_prefixes_find(p->live->remote, &search, err));
-    if (json_object_size(found) > 0)
-        return refuse(&s,
-                      "A former owner has put them. Once the new owner has put what is still needed, close them with "
-                      "`enfilade remove policy/NAME --force`. If that policy protects other secrets too, add "
-                      "policy/NAME to --for instead, or have the former owner withdraw them",
-                      err);
+    const struct leavers *l = leavers;
+    for (const struct device *d = l->at; d < l->at + l->count; d++)
+        if (admits(draft->document, NULL, d))
+            TRY(leave_policy(l->plan, d, draft, err));
+    for (EACH_MEMBER(i, l->unenrolled))
+        TRY(plan_leave_policy(l->plan, json_object_iter_key(i), draft, err));
     return 0;
 }
 
@@ -126,21 +87,20 @@ static int delete_name(struct planning *p, const char *workload, const struct pl
     return 0;
 }
 
-static int leave(struct planning *p, const char *workload, const struct plan_targets *targets, struct err *err)
+static int leave(struct planning *p, const char *workload, const struct plan_targets *targets, struct leavers *l,
+                 struct err *err)
 {
-    struct device d;
-    const int rc = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(workload), &d, err);
-    if (rc == ERR_NOT_FOUND)
+    struct device *d = &l->at[l->count];
+    const int rc = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(workload), d, err);
+    if (rc == ERR_NOT_FOUND) {
+        (void)json_object_set_new(l->unenrolled, workload, json_true());
         return delete_name(p, workload, targets, err);
+    }
     TRY(rc);
 
+    l->count++;
     for (size_t i = 0; i < targets->count; i++)
-        TRY(leave_policy(p, &d, targets->at[i], err));
-
-    const struct root *root = &plan_final_root(p)->root;
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (json_object_get(p->options->access->targets, root->owners[i].prefix) != NULL)
-            TRY(check_prefix(p, &root->owners[i], &d, err));
+        TRY(leave_policy(p, d, targets->at[i], err));
     return 0;
 }
 
@@ -151,14 +111,23 @@ int plan_leave(struct planning *p, struct err *err)
         return 0;
 
     struct plan_targets targets;
-    TRY(plan_targets_find(p, false, &targets, err));
+    TRY(plan_targets_find_with_old(p, &targets, err));
+
+    json_auto_t *unenrolled = json_object();
+    struct leavers l = {p, alloc_in(&p->memory, json_object_size(access->leaving), sizeof(*l.at)), 0, unenrolled};
 
     /* The order of the file is the same for all signers. It lacks the revoked workloads, which are sorted. */
     json_auto_t *others = json_copy(access->leaving);
     for (size_t i = 0; i < p->file->workloads_count; i++)
         if (json_object_del(others, p->file->workloads[i].name) == 0)
-            TRY(leave(p, p->file->workloads[i].name, &targets, err));
+            TRY(leave(p, p->file->workloads[i].name, &targets, &l, err));
     for (EACH_MEMBER(i, others))
-        TRY(leave(p, json_object_iter_key(i), &targets, err));
+        TRY(leave(p, json_object_iter_key(i), &targets, &l, err));
+
+    const struct plan_tightening leaving = {find_admitted, leave_further, &l, "open", "", &targets};
+    const struct root *root = &plan_final_root(p)->root;
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (json_object_get(access->targets, root->owners[i].prefix) != NULL)
+            TRY(plan_further_tighten(p, &root->owners[i], &leaving, err));
     return 0;
 }

@@ -6,6 +6,8 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_first.h"
+#include "orchestrator/admin/analysis/policy_label.h"
+#include "orchestrator/admin/analysis/prefix_list.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
@@ -42,6 +44,7 @@ static void open_policies(const struct planning *p, bool has_halted, struct pref
         else
             prefix_policies_add(ret, held,
                                 plan_targets_awaits_owner(held, ret->root, plan_current(p, DOCUMENT_ROSTER)));
+        ret->at[ret->count - 1].is_halted = plan_is_halted(p, "policy", name);
     }
 }
 
@@ -55,6 +58,13 @@ void plan_targets_open_with_halted(const struct planning *p, struct prefix_polic
     open_policies(p, true, ret);
 }
 
+struct description plan_targets_label(const struct planning *p, const char *policy)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies all = {};
+    open_policies(p, true, &all);
+    return policy_label(&all, policy);
+}
+
 struct planned_policy *plan_targets_resolve(const struct planning *p, const struct prefix_policies *s,
                                             const char *target)
 {
@@ -66,13 +76,6 @@ struct planned_policy *plan_targets_resolve(const struct planning *p, const stru
     return own != NULL ? plan_find_policy(p, own->name) : NULL;
 }
 
-bool plan_targets_covers(const struct planning *p, const struct prefix_policies *s, const char *target,
-                         const struct planned_policy *draft)
-{
-    const struct root_owner *o = root_find_prefix(s->root, target);
-    return plan_targets_resolve(p, s, target) == draft || (o != NULL && prefix_policies_is_old(s, draft->document, o));
-}
-
 bool plan_targets_include(const struct plan_targets *targets, const char *policy)
 {
     for (size_t i = 0; i < targets->count; i++)
@@ -81,7 +84,6 @@ bool plan_targets_include(const struct plan_targets *targets, const char *policy
     return false;
 }
 
-/* A halt may be lifted, so a workload must also be able to leave a halted policy. */
 static struct planned_policy *resolve_halted(const struct planning *p, const char *target)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies all;
@@ -102,11 +104,10 @@ static int check_claims(const struct planning *p, const struct prefix_policies *
     const struct planned_policy *halted = resolve_halted(p, o->prefix);
     if (halted == NULL)
         return 0;
-    return err_set(
-        err, ERR_CONFIG,
-        "policy %s of the names %s* is halted or removed. Lift a halt first, with `enfilade plan --lift-halt "
-        "policy/%s`. Only if it was removed for good, add --team %s=OWNER, which writes a new one",
-        halted->document->name, o->prefix, halted->document->name, o->prefix);
+    return err_set(err, ERR_CONFIG,
+                   "the policy of %s* is halted or removed. Lift a halt first, with `enfilade plan --lift-halt "
+                   "policy/%s`. Only if it was removed for good, add --team %s=OWNER, which writes a new one",
+                   o->prefix, halted->document->name, o->prefix);
 }
 
 /* A stored policy lacks its line if release 0.7 has edited it. */
@@ -169,17 +170,39 @@ static void include(struct plan_targets *targets, struct planned_policy *draft)
         targets->at[targets->count++] = draft;
 }
 
-static void include_old(const struct planning *p, const char *target, struct plan_targets *targets)
+/* A halt may be lifted, so what tightens a prefix must reach its halted policies too. */
+int plan_targets_add(struct planning *p, const char *target, struct plan_targets *to, struct err *err)
 {
-    CLEANUP(prefix_policies_done) struct prefix_policies all;
+    CLEANUP(prefix_policies_done) struct prefix_policies all = {};
     open_policies(p, true, &all);
+    if (to->at == NULL)
+        to->at = alloc_in(&p->memory, p->policy_count + 1, sizeof(struct planned_policy *));
+
     const struct root_owner *o = root_find_prefix(all.root, target);
-    for (size_t i = 0; o != NULL && i < all.count; i++)
-        if (prefix_policies_is_old(&all, all.at[i].document, o))
-            include(targets, plan_find_policy(p, all.at[i].document->name));
+    if (o == NULL) {
+        struct planned_policy *draft = plan_targets_resolve(p, &all, target);
+        include(to, draft);
+        return draft != NULL ? 0
+                             : err_set(err, ERR_CONFIG, "%s: the network has no such policy, or it has ended", target);
+    }
+
+    CLEANUP(prefix_list_done) struct prefix_list l = {};
+    prefix_list_init(&l, &all, o, (struct prefix_filter){});
+    for (size_t i = 0; i < l.count; i++)
+        if (l.at[i].kind <= PREFIX_OLD)
+            include(to, plan_find_policy(p, l.at[i].policy->name));
+    return 0;
 }
 
-int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targets *ret, struct err *err)
+int plan_targets_find_with_old(struct planning *p, struct plan_targets *ret, struct err *err)
+{
+    *ret = (struct plan_targets){};
+    for (EACH_MEMBER(i, p->options->access->targets))
+        TRY(plan_targets_add(p, json_object_iter_key(i), ret, err));
+    return 0;
+}
+
+int plan_targets_find(struct planning *p, struct plan_targets *ret, struct err *err)
 {
     json_t *targets = p->options->access->targets;
     CLEANUP(prefix_policies_done) struct prefix_policies s;
@@ -189,20 +212,15 @@ int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targe
     for (EACH_MEMBER(i, targets)) {
         const char *target = json_object_iter_key(i);
         struct planned_policy *draft = plan_targets_resolve(p, &s, target);
-        if (draft == NULL && !needs_policies)
-            draft = resolve_halted(p, target);
         if (draft == NULL && plan_target_policy(target) != NULL)
             return err_set(err, ERR_CONFIG, "--for %s: the network has no such policy, or it is halted or has ended",
                            target);
-
         include(ret, draft);
-        if (!needs_policies)
-            include_old(p, target, ret);
     }
 
     for (EACH_MEMBER(i, targets)) {
         const struct root_owner *o = root_find_prefix(s.root, json_object_iter_key(i));
-        if (needs_policies && o != NULL && prefix_policies_own(&s, o) == NULL)
+        if (o != NULL && prefix_policies_own(&s, o) == NULL)
             TRY(check_shared(p, &s, o, ret, err));
     }
     return 0;

@@ -15,6 +15,7 @@
 #include "common/factors/approvals.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
@@ -304,6 +305,19 @@ static void write_given_stages(const struct answers *a, struct buf *out)
     }
 }
 
+/* A file that replaces a policy gets no line, so that `plan` keeps the one in force. */
+static void write_prefix(const struct answers *a, struct buf *out)
+{
+    const struct new_defaults *n = &a->network;
+    if (n->own_model == NULL || n->status == NULL || !str_equal(a->at[OWNERS], n->owner) ||
+        status_find_entry(&n->status->status, DOCUMENT_POLICY, bytes_str(a->at[NAME])) != NULL)
+        return;
+
+    struct policy_prefix claim = policy_prefix_claim(n->prefix);
+    claim.is_further = true;
+    policy_prefix_write(a->at[NAME], &claim, out);
+}
+
 static void write_policy(const struct answers *a, bool has_dates, struct buf *out)
 {
     const char *people = a->at[APPROVERS];
@@ -314,6 +328,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
         buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", time_text(now).text, time_text(now + LIFE_MS).text);
+    write_prefix(a, out);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");
@@ -655,19 +670,21 @@ static int run(void *arguments, struct operands, struct err *err)
 
 const struct command command_policy_new = {
     COMMAND_OPTIONS(struct arguments, options),
-    .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
-                   "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
-                   "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
-                   "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
-                   "so that no operator can open a secret alone and any one node may fail. The command warns if the "
-                   "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
-                   "also has the version and dates that `enfilade document sign` needs.\n\n"
-                   "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all "
-                   "that they must meet there except approvals and quotas. If you own several prefixes, name one with "
-                   "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
-                   "prefix asks of it. Where nothing is copied, give --workloads or --guests.\n\n"
-                   "With --fleet, it asks nothing, and rewrites the files of the prefix's policies from their versions "
-                   "in force. Only the keys change, and the evidence and the networks if you give those.",
+    .description =
+        "The command asks questions, and each option answers one of them in advance. Separate list items "
+        "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
+        "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
+        "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
+        "so that no operator can open a secret alone and any one node may fail. The command warns if the "
+        "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
+        "also has the version and dates that `enfilade document sign` needs.\n\n"
+        "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all "
+        "that they must meet there except approvals and quotas. If you own several prefixes, name one with "
+        "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
+        "prefix asks of it. Where nothing is copied, give --workloads or --guests. If the prefix is clear, a "
+        "comment in the file makes this one of its further policies.\n\n"
+        "With --fleet, it asks nothing, and rewrites the files of the prefix's policies from their versions "
+        "in force. Only the keys change, and the evidence and the networks if you give those.",
     .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };

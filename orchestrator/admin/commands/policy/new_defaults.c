@@ -98,8 +98,10 @@ static void find_models(const struct loader *l, const struct note_key *owner, bo
         if (own == NULL || (!may_be_meant && prefix_policies_count_claims(&s, o) != 1))
             continue;
         d->models[d->model_count++] = document_ref(shelf_find_hash(s.shelf, DOCUMENT_POLICY, own->hash));
-        if (&o->key == owner)
-            d->own_model = d->models[d->model_count - 1];
+        if (&o->key != owner)
+            continue;
+        d->own_model = d->models[d->model_count - 1];
+        WORDS_COPY(d->prefix, o->prefix);
     }
 
     if (meant_count > 1 && !d->is_owner_named)

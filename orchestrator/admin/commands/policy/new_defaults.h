@@ -16,6 +16,7 @@ struct new_defaults {
     struct document **models; /* references: the prefixes' own policies, whose checks a new policy can copy */
     size_t model_count;
     const struct document *own_model; /* that of the owner's prefix; NULL if it is unclear which prefix is meant */
+    char prefix[SECRET_NAME_MAX + 1]; /* that prefix, if there is an `own_model` */
 };
 
 /* config, network and owners are the options, or NULL. A machine counts as not connected if it belongs to another

@@ -17,8 +17,9 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/policy_layout.h"
-#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/analysis/prefix_list.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -30,9 +31,10 @@
 
 struct fleet {
     const struct new_fleet_order *order;
-    json_t *roots;    /* the mark, and then the keys' fingerprints */
-    json_t *evidence; /* a list of factors, or NULL */
-    json_t *drafts;   /* {POLICY: its text} */
+    json_t *roots;           /* the mark, and then the keys' fingerprints */
+    json_t *evidence;        /* a list of factors, or NULL */
+    json_t *drafts;          /* {POLICY: its text} */
+    struct description left; /* the policies with secrets of the prefix that keep the former keys */
 };
 
 static void fleet_done(struct fleet *f)
@@ -237,31 +239,30 @@ static void compare_subject(void *overlap, const struct requester *who, enum adm
 }
 
 /* `policy new` copies a prefix's fleet into a further policy, such as one with approvers. */
-static bool has_same_fleet(const struct prefix_policies *s, const struct prefix_policy *p, const struct root_owner *o,
-                           const struct document *own)
+static bool has_same_fleet(void *own, const struct prefix_entry *e, const struct document *)
 {
-    if (!prefix_policies_is_further(s, p, o->key.public) || !prefix_policies_is_signed(s, p, o))
-        return false;
-
-    struct overlap overlap = {&own->policy, false};
-    readers_each_other(&(struct admission_question){&p->document->policy, .assumes_conditions = true}, compare_subject,
+    struct overlap overlap = {own, false};
+    readers_each_other(&(struct admission_question){&e->policy->policy, .assumes_conditions = true}, compare_subject,
                        &overlap);
-    return overlap.is_found && policy_fleet_is_in(&p->document->policy);
+    return overlap.is_found && policy_fleet_is_in(&e->policy->policy);
 }
 
-/* A further policy gets only the keys, because its other conditions may be stricter on purpose. */
-static int edit_if_of_prefix(struct fleet *f, const struct prefix_policies *s, const struct prefix_policy *p,
-                             const struct root_owner *o, const struct document *own, struct err *err)
+/* A further policy gets only the keys, because its other conditions may be stricter on purpose. A stolen key must leave
+ * the others even if one policy cannot be edited here, so that one is only named. */
+static int edit_entry(struct fleet *f, const struct prefix_list *l, const struct prefix_entry *e, struct err *err)
 {
-    if (p->document != own && mutant("FLEET_OLD_POLICY"))
+    if (e->kind != PREFIX_OWN && mutant("FLEET_OLD_POLICY"))
         return 0;
-    if (p->document == own || prefix_policies_is_old(s, p->document, o))
-        return edit_policy(f, p->document, err);
-    if (!has_same_fleet(s, p, o, own))
-        return 0;
+    if (e->kind <= PREFIX_OLD)
+        return edit_policy(f, e->policy, err);
 
-    struct fleet only_keys = {&(struct new_fleet_order){0}, .roots = f->roots, .drafts = f->drafts};
-    return edit_policy(&only_keys, p->document, err);
+    if (e->kind == PREFIX_FURTHER && e->is_signed) {
+        struct fleet only_keys = {&(struct new_fleet_order){0}, .roots = f->roots, .drafts = f->drafts};
+        return edit_policy(&only_keys, e->policy, err);
+    }
+    if (!prefix_list_is_removed(l, e))
+        description_add(&f->left, "; ", "%s", prefix_list_describe(l, e).text);
+    return 0;
 }
 
 /* The policies of a removed team stay in force, and nobody is left who could sign another version of them. */
@@ -288,21 +289,24 @@ static int refuse_prefix(const struct prefix_policies *s, const char *prefix, st
 }
 
 /* Halted policies count, because a stolen key must leave them before the halt is lifted. */
-static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *err)
+static int edit_prefix(struct fleet *f, const struct loader *documents, struct err *err)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s;
-    prefix_policies_open_with_halted(&s, shelf);
+    prefix_policies_open_with_halted(&s, documents->shelf);
 
     const struct root_owner *o = root_find_prefix(s.root, f->order->prefix);
     const struct document *own = o != NULL ? prefix_policies_own(&s, o) : NULL;
     if (!policy_prefix_of(own).is_claimed)
         return refuse_prefix(&s, f->order->prefix, err);
 
-    for (size_t i = 0; i < s.count; i++) {
-        const int rc = edit_if_of_prefix(f, &s, &s.at[i], o, own, err);
+    CLEANUP(prefix_list_done) struct prefix_list l = {};
+    prefix_list_init(&l, &s, o, (struct prefix_filter){has_same_fleet, (void *)&own->policy});
+    TRY(prefix_list_search(&l, documents->remote, PREFIX_SEARCH_ALL, err));
+
+    for (const struct prefix_entry *e = l.at; e < l.at + l.count; e++) {
+        const int rc = edit_entry(f, &l, e, err);
         if (rc != 0)
-            return err_wrap(err, rc, "nothing was written for policy %s of the names %s*", s.at[i].document->name,
-                            o->prefix);
+            return err_wrap(err, rc, "nothing was written for %s", policy_label(&s, e->policy->name).text);
     }
     return 0;
 }
@@ -339,9 +343,16 @@ int new_fleet_write(const struct new_fleet_order *order, struct err *err)
     if (!loader_is_connected(source.config, NULL))
         return err_set(err, ERR_USAGE, "--fleet needs a connected machine; run `enfilade connect INVITATION`");
     TRY(loader_open(&source, &l, err));
-    TRY(edit_prefix(&f, l.shelf, err));
+    TRY(edit_prefix(&f, &l, err));
 
     for (EACH_MEMBER(i, f.drafts))
         TRY(save(&f, json_object_iter_key(i), json_string_value(json_object_iter_value(i)), err));
-    return 0;
+
+    if (f.left.text[0] == '\0')
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "the files above can be planned, but these policies keep the fleet's present keys, because they are "
+                   "another prefix's or lack the signature of this one's owner: %.300s. Change the keys there too, or "
+                   "put those secrets under the prefix's own policy with --earlier withdraw",
+                   f.left.text);
 }

@@ -63,20 +63,22 @@ static const struct command_option options[] = {
         "prefix must sign, or else the first. To give an existing prefix its own policy, name a present owner."),
     [WRITERS] = OPTION_LIST(struct adding, given[WRITERS], "writers", "PREFIX=NAME,...",
                             "Add keys that can only put new values under PREFIX."),
-    [WORKLOADS] = OPTION_LIST(struct adding, given[WORKLOADS], "workloads", "NAME,...",
-                              "Admit these workloads. A new one has the measurements that it enrolled with. An "
-                              "enrolled one keeps those that other policies have for it, and NAME=POLICY chooses one. "
-                              "If it now has a TPM or further PCRs, they replace its weaker entries."),
+    [WORKLOADS] = OPTION_LIST(
+        struct adding, given[WORKLOADS], "workloads", "NAME,...",
+        "Admit these workloads. A new one has the measurements that it enrolled with. An "
+        "enrolled one keeps those that other policies have for it, and NAME=POLICY chooses one. "
+        "If it now has a TPM or further PCRs, they replace its weaker entries in all policies of the prefix."),
     [WEAKER] = OPTION_LIST(struct adding, given[WEAKER], "weaker-evidence", "NAME,...",
                            "Admit these workloads even if they have no TPM, or report fewer PCRs than the policy "
                            "checks for the others, or if a pattern admits them without what they have enrolled."),
     OPTION_LIST(struct adding, targets, "for", "PREFIX,...",
                 "The secrets that those workloads may open. You need this only if there are several prefixes. Write "
-                "policy/NAME for a policy that belongs to no prefix."),
+                "policy/NAME for a further policy."),
     OPTION_LIST(struct adding, approvers, "approvers", "PREFIX=NAME[:WORKLOAD],...",
                 "Add approvers to the policy of PREFIX, or to policy/NAME. A policy that had none then needs two "
                 "approvals for each request. Each person needs a role in the network, and cannot approve the requests "
-                "of the WORKLOAD after their name."),
+                "of the WORKLOAD after their name. If the prefix has further policies, name each of them too, with "
+                "approvers or as policy/NAME=keep, which leaves it as it is."),
     OPTION_LIST(
         struct adding, waits, "wait-for-approval", "PREFIX=SPAN",
         "How long the requests of PREFIX, or of policy/NAME, wait for approvers, such as 4h. An approval counts "
@@ -204,6 +206,10 @@ static int parse_approvers(struct adding *a, const char *text, struct err *err)
                        "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... %s. A policy is written policy/NAME", text,
                        edit_session_prefix_fault(target));
 
+    if (plan_target_policy(target) != NULL && rest != NULL && str_equal(rest, PLAN_KEEP))
+        return json_object_set_new(a->edit.access.kept, plan_target_policy(target), json_true()) == 0 ? 0
+                                                                                                      : err_nomem(err);
+
     do {
         char *workload = strsep(&rest, ",");
         const char *name = strsep(&workload, ":");
@@ -285,6 +291,9 @@ static int parse_arguments(struct adding *a, struct err *err)
     TRY(edit_session_parse_prefixes("for", &a->targets, true, a->edit.access.targets, err));
     TRY(edit_session_parse_prefixes("fit", &a->fitted, false, a->edit.access.fitted, err));
     (void)json_object_update(a->edit.names, a->edit.access.fitted);
+
+    if (json_object_size(a->edit.access.kept) > 0 && json_array_size(a->edit.access.approvers) == 0)
+        return err_set(err, ERR_USAGE, "--approvers policy/NAME=" PLAN_KEEP " needs --approvers PREFIX=NAME,... too");
 
     a->edit.access.is_for_keys = a->is_for_keys;
     if (a->is_for_keys && a->counts[TEAM] == 0)

@@ -31,6 +31,7 @@ void edit_session_init(struct edit_session *e)
                                      .teams = json_object(),
                                      .fitted = json_object(),
                                      .approvers = json_array(),
+                                     .kept = json_object(),
                                      .successors = json_object()};
 }
 
@@ -569,6 +570,7 @@ int edit_session_finish(struct edit_session *e, int rc)
     json_decref(e->access.teams);
     json_decref(e->access.fitted);
     json_decref(e->access.approvers);
+    json_decref(e->access.kept);
     json_decref(e->access.successors);
     buf_done(&e->text);
     buf_done(&e->requests);

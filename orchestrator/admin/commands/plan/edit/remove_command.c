@@ -190,8 +190,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_LIST(struct removing, targets, "for", "PREFIX,...",
                 "Take only these secrets from the named workloads, which stay enrolled, or remove approvers only "
-                "there. Write policy/NAME for a policy "
-                "that belongs to no prefix."),
+                "there. A prefix stands for all its policies, and policy/NAME for one."),
     EDIT_SESSION_ROWS(struct removing, edit),
 };
 

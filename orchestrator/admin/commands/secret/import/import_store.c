@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/import/import_keys.h"
+#include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -51,11 +52,10 @@ static bool has_owner(const struct import_item *item, const uint8_t *owner)
     return memcmp(item->owner, owner, sizeof(item->owner)) == 0;
 }
 
-/* Each prefix has its own policy, so a plan for new secrets serves only the names of one prefix. */
+/* A plan for new secrets serves only the names for which `put` would choose in the same way. */
 static bool is_planned_for(const struct put *p, const struct import_item *item)
 {
-    return p->plan.policy != NULL &&
-           named_root_owner(p->remote, p->plan.secret.name) == named_root_owner(p->remote, item->entry->name);
+    return p->plan.policy != NULL && put_policy_is_same_default(p->remote, p->plan.secret.name, item->entry->name);
 }
 
 /* ---- checking */
