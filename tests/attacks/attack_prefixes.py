@@ -100,6 +100,12 @@ class Prefixes(unittest.TestCase):
         read = self.attempt("add --workloads mail-9 --for mail/", "mail-9", code=0).out
         self.assertEqual(re.findall(r"mail-9 can now open mail/ \(policy (\S+)\)", read), ["mail-2"])
 
+    def step_a_approvers_leave_no_secret_open_in_silence(self):
+        self.assertIn("which has mail/smtp", self.attempt("add --approvers mail/=alice,bob,carol").err)
+
+    def step_b_an_old_policy_takes_no_new_name(self):
+        self.assertIn("takes no new names", self.w.on("frank", "secret", "put", "mail/late", "--policy", "mail", stdin=b"x", code=2).err)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -64,7 +64,9 @@ GROUPS = {
         Row("Prefixes.step_6", "REUSED_NAME", 'self.next_version("frank")', "unexpectedly found"),
         Row("Prefixes.step_7", "EMPTY_POLICY", "You have signed the policy", "unexpectedly found"),
         Row("Prefixes.step_8", "FIT_KEEPS_RULES", "has the key `vendors`", EXIT_0),
-        Row("Prefixes.step_9", "OLD_POLICY_DEMANDS", "mail-9 can now open", r"\['mail', 'mail-2'\] != ")]),
+        Row("Prefixes.step_9", "OLD_POLICY_DEMANDS", "mail-9 can now open", r"\['mail', 'mail-2'\] != "),
+        Row("Prefixes.step_a", "PREFIX_FURTHER", "which has mail/smtp", EXIT_0),
+        Row("Prefixes.step_b", "OLD_TAKES_NO_NAME", "takes no new names", EXIT_0)]),
     "false_status": ("attacks/attack_proposer.py", [
         Row("Proposer.step_1", "VERIFIED_STATUS", "web-2 can now open shop/", "No policy admits web-2 yet")]),
     "false_date": ("attacks/attack_proposer.py", [

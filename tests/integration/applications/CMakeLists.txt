@@ -20,3 +20,6 @@ foreach(case growth stray_value_and_new_owner retired_prefix namesake_of_an_appr
 endforeach()
 enf_test(applications.many PYTHON many_test.py ARGS Many UNSANITIZED TIMEOUT 900 ENV ENFILADE_LONG=${LONG})
 enf_test(applications.many.withheld_root PYTHON many_test.py ARGS WithheldRoot TIMEOUT 600)
+foreach(case job stricter directories old line approvers removal pattern enrolment emergency)
+  enf_test(applications.owned.${case} PYTHON owned_test.py ARGS Owned.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()

@@ -71,6 +71,8 @@ class Accident(unittest.TestCase):
         net.agree("add --team mail/=carol")
         net.copy_policy("carol", "pods", PODS)
         self.assertIn("under policy mail", net.put("mail/new").out)
+        net.put("shop/web-1/key", "--policy pods")
+        self.assertIn("under policy carol", net.put("shop/new").out)
         self.assertIn("choose one with --policy", net.put("shop/web-1/db", code=2).err)
 
     def test_reused_workload(self):

@@ -51,17 +51,17 @@ class Choice(unittest.TestCase):
         net.put("shop/usual", "--policy carol")
         self.assertEqual(net.put("shop/usual", who="bob").err, "")
 
-    def step_5_a_further_policy_demands_the_option_unless_it_admits_nobody(self):
+    def step_5_a_stricter_policy_demands_the_option_only_where_it_has_a_secret(self):
         net = self.net
-        net.copy_policy("mail", "empty")
+        net.copy_policy("carol", "strict", r"s/^( *)- evidence:$/\1- quota: {count: 9, window_s: 60, per: device}\n&/")
         self.assertIn("under policy carol", net.put("shop/second").out)
 
-        net.copy_policy("carol", "strict")
-        self.assertRegex(net.put("shop/third", code=2).err, "--policy: (carol, strict|strict, carol)\n")
-        self.assertRegex(net.put("mail/third", code=2).err, "--policy: (mail, strict|strict, mail)\n")
+        net.put("shop/strict", "--policy strict")
+        self.assertRegex(net.put("shop/third", code=2).err, "--policy carol.*policy strict, which has shop/strict\n")
+        self.assertIn("under policy mail", net.put("mail/third").out)
 
     def step_6_a_removed_policy_does_not_count(self):
-        self.net.agree("remove policy/strict")
+        self.net.agree("remove policy/strict --force")
         self.assertIn("under policy carol", self.net.put("shop/third").out)
 
 

@@ -189,10 +189,10 @@ class Skipped(Fitting):
     def step_1_a_version_of_another_prefix_is_under_it(self):
         net = self.net
         grown.grow(net, grown.THREE_OPERATORS)
-        net.agree("add --fit shop/")
-        net.put("shop/new")
         net.agree("add --team mail/=carol --workloads web-1 --for mail/")
         net.put("mail/stray", "--policy carol")
+        net.agree("add --fit shop/")
+        net.put("shop/new")
 
         self.assertIn("web-2 cannot open what is still under the old policy carol", self.add("web-2"))
         net.put("mail/stray", "--policy mail --earlier keep")

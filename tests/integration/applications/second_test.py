@@ -131,8 +131,7 @@ class FurtherPolicy(Case):
         net.agree("add --workloads web-2 --for policy/backups")
         self.assertIn("approv", net.opens("web-2", "shop/backup --wait-for-approval 0").err)
         self.assert_refused("add --workloads web-2 --for policy/none", "no such policy")
-        self.assert_refused("remove web-2 --for shop/", "shop/backup under policy backups")
-        net.agree("remove web-2 --for shop/,policy/backups")
+        net.agree("remove web-2 --for shop/")
         self.assertIn("does not name the workload", net.opens("web-2", "shop/backup --wait-for-approval 0").err)
         self.assertFalse(net.can_open("web-2", "shop/db"))
 
@@ -142,7 +141,7 @@ class FurtherPolicy(Case):
         net.export("alice")
         net["alice"].run("""sed -i 's/- web-1$/- "web-*"/' exported/policies/carol.yaml""")
         net.agree_to_plan("exported/network.yaml")
-        self.assert_refused("remove web-1 --for shop/,policy/backups", "policy carol would still admit web-1")
+        self.assert_refused("remove web-1 --for shop/,policy/backups", "the policy of shop/ would still admit web-1")
 
         net.new_workload("web-3")
         self.assert_refused("add --workloads web-3 --for pay/", "web-3 could also open secrets of shop/* under policy carol")
@@ -240,7 +239,7 @@ class Incidents(Case):
         net.learn_owners("web-1")
         net.do("c1", "halt policy/mail")
         self.assertRegex(net.agree("remove web-1 --for mail/")[0], "(Policy mail|The policy of mail/): .*web-1")
-        self.assert_refused("add --workloads web-1 --for mail/", "policy mail of the names mail/* is halted", "--lift-halt policy/mail")
+        self.assert_refused("add --workloads web-1 --for mail/", "the policy of mail/* is halted", "--lift-halt policy/mail")
         self.lift("mail")
         self.assertFalse(net.can_open("web-1", "mail/smtp"))
 
@@ -271,7 +270,7 @@ class Incidents(Case):
         net.learn_owners("web-1")
         net.new_person("dave")
         self.assertIn("except with the former owner's key", net.agree("add --replace bob=dave", ("alice", "carol", "dave"))[0])
-        self.assert_refused("remove web-1 --for pay/", "could still open pay/card under policy bob", "remove policy/NAME --force")
+        self.assert_refused("remove web-1 --for pay/", "could still open pay/card under policy bob", "remove policy/bob --force")
 
         net.agree("remove policy/bob --force", ("alice", "carol"))
         net.agree("remove web-1 --for pay/", ("alice", "dave"))

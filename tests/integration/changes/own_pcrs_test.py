@@ -145,7 +145,7 @@ class OwnPcrs(Case):
         stages = [stage | {"factors": named("web-1")} for stage in policy["stages"]]
         (drafts / "test.json").write_text(json.dumps(policy | {"name": "test", "stages": stages}))
         self.apply(json.loads(self.w.on("frank", "plan", "--json").out))
-        self.assertIn("web-19 cannot enter policy frank: it has no room", self.add("web-19", ["alice"], code=2))
+        self.assertIn("web-19 cannot enter the policy of shop/: it has no room", self.add("web-19", ["alice"], code=2))
 
 
 if __name__ == "__main__":

@@ -159,10 +159,17 @@ def remove_auditor(people, auditor):
 
 
 def change_approvers(people, prefix, command, approvers):
-    def effect(_):
+    def effect(description):
         for policy in people.record.covered_by(prefix):
             policy.approvers = approvers
+        for name, person in re.findall(r"Policy (\S+) no longer accepts a key of (\S+) ", description):
+            people.record.policies[name].approvers -= {person}
     return Request(command, effect)
+
+
+def keeping_further(people, command):
+    """The signers leave each further policy as it is."""
+    return command + "".join(f" --approvers {target}=keep" for target in re.findall(r"undecided: (\S+)\. ", people.refusal(command)))
 
 
 def add_approvers(people, prefix):
@@ -170,12 +177,13 @@ def add_approvers(people, prefix):
     record, everybody = people.record, frozenset(ADMINISTRATORS)
     require(all(policy.prefix == prefix for policy in record.used().values() if policy.approvers) and len(record.owners) > 1)
     require(missing := everybody - record.policies[record.own(prefix)].approvers)
-    return change_approvers(people, prefix, f"add --approvers {prefix}={','.join(sorted(missing))}", everybody)
+    return change_approvers(people, prefix, keeping_further(people, f"add --approvers {prefix}={','.join(sorted(missing))}"), everybody)
 
 
 def remove_approver(people, prefix, person):
     approvers = people.record.policies[people.record.own(prefix)].approvers
-    require(person in approvers and len(approvers) > 2)
+    further = [people.record.policies[name].approvers for name in people.record.of_prefix(prefix, "further")]
+    require(person in approvers and all(len(others) > 2 for others in (approvers, *further) if person in others))
     return change_approvers(people, prefix, f"remove approver/{person} --for {prefix}", approvers - {person})
 
 
@@ -185,7 +193,7 @@ def replace_approver(people, prefix):
     require(record.policies[record.own(prefix)].approvers and not record.replaced_keys and not record.replacement)
     people.net.new_person("gina")
     people.agree("add_auditor gina", Request("add --auditors gina"))
-    people.agree(f"add_approvers {prefix} gina", Request(f"add --approvers {prefix}=gina"))
+    people.agree(f"add_approvers {prefix} gina", Request(keeping_further(people, f"add --approvers {prefix}=gina")))
     people.net["gina"].run("mv .config/enfilade stolen")
     people.do("gina", "approve --config stolen/client.yaml")
 
@@ -299,7 +307,7 @@ def grant(people, workload, target):
 
 
 def take_away(people, workload, target):
-    """For a prefix, the command must insist on its further policies. It may insist on those of longer prefixes that have ended."""
+    """For a prefix, the command must reach its further policies. It may insist on those of longer prefixes that have ended."""
     record = people.record
     require(target in record.targets(workload))
     prefix = record.covered_by(target)[0].prefix
@@ -308,13 +316,15 @@ def take_away(people, workload, target):
 
     targets = [target]
     while named := set(re.findall(STILL_OPEN, said := people.refusal(f"remove {workload} --for {','.join(targets)}"))):
-        allow("another policy admits", named <= further | {name for name, policy in others.items() if policy.kind == "ended"}, said)
+        allow("another policy admits", named <= {name for name, policy in others.items() if policy.kind == "ended"}, said)
         targets += [f"policy/{name}" for name in sorted(named)]
-    assert {f"policy/{name}" for name in further} <= set(targets), f"{workload} keeps {further}, and `remove --for {target}` accepts that"
 
-    def effect(_):
+    def effect(description):
         for policy in record.covered_by(*targets):
             del policy.kernels[workload]
+        for name in further:
+            if record.has_versions(name) or f"(policy {name})" in description:
+                del record.policies[name].kernels[workload]
     return Request(f"remove {workload} --for {','.join(targets)}", effect)
 
 
@@ -434,8 +444,9 @@ def restore_all(people):
 # ---- emergencies
 
 def on_a_signers_host(people, command, code=0):
-    people.do(people.random.choice(sorted(people.record.signers)), command, code)
+    done = people.do(people.random.choice(sorted(people.record.signers)), command, code)
     people.record.outdate()
+    return done
 
 
 def revoke(people, workload):
@@ -447,7 +458,8 @@ def revoke(people, workload):
 def halt(people, scope):
     """The halt of an old policy says that the prefix's new one stays open."""
     policy = people.record.policies.get(scope.removeprefix("policy/"))
-    on_a_signers_host(people, f"halt {scope}", code=2 if policy and policy.kind == "old" else 0)
+    done = on_a_signers_host(people, f"halt {scope}", code=2 if policy and policy.kind == "old" else 0)
+    people.record.named_in_halt = re.findall(r"The policy (\S+) is halted", done.out)
     people.record.halted = scope
 
 

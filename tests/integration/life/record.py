@@ -84,6 +84,7 @@ class Record:
         # These must be of no use.
         self.copied_keys = set()  # of the workloads that have enrolled more strictly
         self.shut_out = set()  # the last machine that was revoked, or whose provisioning key was removed
+        self.named_in_halt = []  # the policies that the last `halt` has printed
         self.replaced_keys = []  # of approvers, each as a machine and a configuration
 
     def first_policy(self, prefix, kernels, approvers=frozenset()):
@@ -119,12 +120,17 @@ class Record:
     def policy_of(self, secret):
         return self.policies[self.current[secret].policy]
 
+    def has_versions(self, policy):
+        return any(version.policy == policy for versions in self.versions.values() for version in versions)
+
     def halted_policies(self):
-        """The halt of a prefix's own policy includes its old ones."""
+        """The halt of a prefix's own policy includes its old and further ones. One without a line or a version may belong to no prefix."""
         name = (self.halted or "").removeprefix("policy/")
-        if name not in self.policies:
-            return []
-        return [name, *(self.of_prefix(self.policies[name].prefix, "old") if self.policies[name].kind == "own" else ())]
+        if name not in self.policies or self.policies[name].kind != "own":
+            return [name] * (name in self.policies)
+        prefix = self.policies[name].prefix
+        further = [other for other in self.of_prefix(prefix, "further") if self.has_versions(other) or other in self.named_in_halt]
+        return [name, *self.of_prefix(prefix, "old"), *further]
 
     def admitted(self):
         """Descriptions name these pairs. They include a workload whose new kernel the policy does not accept yet."""
