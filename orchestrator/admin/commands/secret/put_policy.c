@@ -209,7 +209,7 @@ bool put_policy_is_own(const struct remote *r, const struct named *n, const char
     if (own != NULL)
         return str_equal(own->name, policy);
 
-    const char *usual = NULL;
+    const char *usual = "";
     return choose_without_own(r, &s, n, o, &usual, NULL) == 0 && str_equal(usual, policy);
 }
 

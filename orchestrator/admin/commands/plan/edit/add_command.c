@@ -206,7 +206,7 @@ static int parse_approvers(struct adding *a, const char *text, struct err *err)
                        "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... %s. A policy is written policy/NAME", text,
                        edit_session_prefix_fault(target));
 
-    if (plan_target_policy(target) != NULL && rest != NULL && str_equal(rest, PLAN_KEEP))
+    if (plan_target_policy(target) != NULL && bytes_is(bytes_str(rest), PLAN_KEEP))
         return json_object_set_new(a->edit.access.kept, plan_target_policy(target), json_true()) == 0 ? 0
                                                                                                       : err_nomem(err);
 
