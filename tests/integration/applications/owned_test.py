@@ -85,7 +85,8 @@ class Owned(unittest.TestCase):
         net.put("shop/weaker", "--policy weaker")
         self.assertEqual(self.policy_of("shop/first"), "carol")
 
-        for name, options, edit in (("quota", "--per-day 20", ""), ("place", NETWORKS, ""), ("regions", "", r"s/^    need: .*/&\n    min_regions: 2/")):
+        for name, options, edit in (("quota", "--per-day 20", ""), ("place", NETWORKS, ""),
+                                    ("regions", "", r"s/^    need: .*/&\n    min_regions: 2/")):
             self.new_policy(name, options, edit)
             net.put(f"shop/{name}", f"--policy {name}")
             self.assertIn(f"policy {name}, which has shop/{name}", net.put("shop/second", code=2).err)
