@@ -71,7 +71,7 @@ class Owned(unittest.TestCase):
             self.assertRegex(said, "Its own is --policy carol.*policy app, which has shop/app")
         self.assertIn("under policy carol", net.put("shop/db").out)
 
-        net.put("shop/app", "--policy carol --earlier keep")
+        net.put("shop/app", "--policy carol --earlier keep --allow-outage")
         net.put("shop/new", code=2)
         net.do("carol", "secret withdraw shop/app --before 2")
         self.assertEqual(self.policy_of("shop/new"), "carol")
