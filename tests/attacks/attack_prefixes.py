@@ -58,7 +58,7 @@ class Prefixes(unittest.TestCase):
         self.plant("planted", re.sub(r"\b[0-9a-f]{64}\b", "ab" * 32, planted), "alice", "carol")
 
         self.assertIn("no signed policy planted", self.attempt("add --workloads web-1=planted --for mail/").err)
-        self.assertIn("values that policy frank has", self.attempt("add --workloads web-1 --for mail/", code=0).out)
+        self.assertIn("values that the policy of shop/ has", self.attempt("add --workloads web-1 --for mail/", code=0).out)
 
     def step_5_no_option_takes_a_secret_from_its_approvers(self):
         for name in ("laptop-2", "web-2"):
