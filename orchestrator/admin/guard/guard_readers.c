@@ -140,13 +140,18 @@ static int check_after(struct judging *j, struct err *err)
 
 /* A workload that the policy admits together with a token counts as a reader. But one that has done without a token
  * so far has probably none. */
-static bool all_need_first_token(struct judging j)
+static enum guard_readers_effect judge_first_token(struct judging j, struct err *ret_why)
 {
     const bool has_unenrolled = readers_include_unenrolled(&j.after);
     j.before.status = j.after.status;
     j.before.filter = j.after.filter = access_workloads_is_no_token;
-    return !has_unenrolled && readers_check(&j.after, &j.sides->after.search, &(struct err){}) != 0 &&
-           readers_check(&j.before, &j.sides->before.search, &(struct err){}) == 0 && keeps_named_reader(&j);
+    if (has_unenrolled || readers_check(&j.after, &j.sides->after.search, &(struct err){}) == 0 ||
+        readers_check(&j.before, &j.sides->before.search, &(struct err){}) != 0)
+        return READERS_REMAIN;
+
+    (void)err_set(ret_why, ERR_EVIDENCE, "under policy %s, each of its readers would also need a token",
+                  j.after.policy->name);
+    return keeps_named_reader(&j) ? READERS_LOCKED_OUT : READERS_LEAVE;
 }
 
 static enum guard_readers_effect judge(struct guard_readers *g, const struct policy *before, const struct policy *after,
@@ -156,13 +161,9 @@ static enum guard_readers_effect judge(struct guard_readers *g, const struct pol
                         .before = {before, e, .root = g->before.root, .status = g->before.status},
                         .after = {after, e, .root = g->after.root, .status = g->after.status}};
     struct err cause = {};
-    const bool has_reader = check_after(&j, &cause) == 0;
-    if (has_reader && all_need_first_token(j)) {
-        (void)err_set(ret_why, ERR_EVIDENCE, "under policy %s, each of its readers would also need a token",
-                      after->name);
-        return READERS_LOCKED_OUT;
-    }
-    if (has_reader || readers_check(&j.before, &g->before.search, &(struct err){}) != 0)
+    if (check_after(&j, &cause) == 0)
+        return judge_first_token(j, ret_why);
+    if (readers_check(&j.before, &g->before.search, &(struct err){}) != 0)
         return READERS_REMAIN;
 
     j.before.status = g->after.status;
