@@ -57,9 +57,9 @@ def revoked_machines(*states):
 
 
 def newly_closed(before, after):
-    """A secret also counts if all its readers newly need a token."""
-    pairs = (before, after), (before.counting_tokens(), after.counting_tokens())
-    return {secret for old, new in pairs for secret in new.closed() if old.openers.get(secret)}
+    """A secret also counts if its readers now need a token, which they have done without."""
+    had, has = before.counting_tokens().openers, after.counting_tokens().openers
+    return {secret for secret in after.closed() if had.get(secret) and (not has[secret] or before.openers[secret] & has[secret])}
 
 
 # ---- reports about the present
@@ -237,6 +237,12 @@ def compare_put(net, secret, refusal, before, after):
         yield f"the put takes {secret} from nobody, and is refused: {refusal}"
     elif lost != named and after.policy_of[secret] not in after.halted:
         yield f"the put takes {secret} from {sorted(lost)}, and its refusal names {sorted(named)}: {refusal}"
+
+
+def compare_revocation(net, warnings, before, after):
+    named, closed = sentences.closed_in(net, warnings) - before.under_halt(), newly_closed(before, after)
+    if named != closed:
+        yield f"the revocation closes {closed or 'nothing'}, and warns: {warnings}"
 
 
 def compare_ending(change, after):

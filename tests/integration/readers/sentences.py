@@ -72,10 +72,6 @@ def policies_in(net, text):
     return [name or net.own_policy(prefix) for prefix, name in re.findall(POLICY, text)]
 
 
-def secrets_in(net, text):
-    return {word.rstrip(".") for word in re.findall(r"[\w./-]+", text)} & net.secrets.keys()
-
-
 def claims_in(net, text, policy=None):
     """`policy` is the one that the whole text is about, if any."""
     claims = []
@@ -116,6 +112,16 @@ def explains_evidence(audited, is_gain):
     return bool(re.search(f"(?m)^{'Weaker' if is_gain else 'Stricter'}: .*(evidence|TPM)", audited))
 
 
+def version_named(net, secret, number):
+    kept = f"{secret} --version {number}"
+    return kept if kept in net.kept else secret
+
+
+def closed_in(net, warnings):
+    """Returns the secrets and kept versions that `revoke` calls closed."""
+    return {version_named(net, secret, number) for number, secret in re.findall(r"version (\d+) of (\S+) is now closed", warnings)}
+
+
 def unavailable_in(net, description):
     """Returns the secrets and kept versions that are named as closing, and the policies whose values are.
 
@@ -123,8 +129,7 @@ def unavailable_in(net, description):
     versions, policies = set(), {}
     for line in description.partition("\nSecrets\n")[2].partition("\n\n")[0].splitlines():
         if closing := re.match(r" *Secret (\S+) of \S+ closes.*\(version (\d+)\)", line):
-            kept = "{} --version {}".format(*closing.groups())
-            versions.add(kept if kept in net.kept else closing[1])
+            versions.add(version_named(net, *closing.groups()))
         elif "unavailable" in line and NONE_UNAVAILABLE not in line:
             policies[policies_in(net, line)[0]] = not line.lstrip().startswith("What ")
     return versions, policies

@@ -20,6 +20,7 @@ FIRST_SECRETS = {"shop/web-1/key": "carol", "web/db": "alice"}
 class Printed:
     refusal: str  # the error that has asked for the option of OUTAGE_OPTIONS, if any
     descriptions: list
+    warnings: str  # of the first person's command
 
 
 class Steps:
@@ -58,7 +59,7 @@ class Steps:
             raise Impossible(f"{command}: {(done.err or done.out).strip()}")
         descriptions = net.complete(command, done)
         change.then(done)
-        return Printed(refusal, descriptions)
+        return Printed(refusal, descriptions, done.err)
 
     def compare_audit(self, before, after):
         edited = {name for name, policy in after.policies.items() if name not in before.policies or policy.tree != before.policies[name].tree}
@@ -89,6 +90,8 @@ class Steps:
             yield from comparisons.compare_put(net, change.command.split()[2], printed.refusal, before, after)
         else:
             yield from comparisons.compare_refusal(change, printed.refusal, before, after)
+        if before.revoked != after.revoked and change.command.startswith("revoke "):
+            yield from comparisons.compare_revocation(net, printed.warnings, before, after)
         yield from comparisons.compare_ending(change, after)
         yield from self.compare_lift(change, printed, before, after)
 
