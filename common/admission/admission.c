@@ -5,6 +5,7 @@
 #include "common/crypto/note_keys.h"
 #include "common/documents/revoked.h"
 #include "common/factors/approvals.h"
+#include "common/factors/evidence.h"
 
 static bool is_key_revoked(const void *question, const struct note_key *key)
 {
@@ -106,6 +107,18 @@ enum admitted admission_of(const struct admission_question *q, const struct requ
 bool admission_may_open(const struct admission_question *q, const struct device *d)
 {
     return admission_of(q, &(struct requester){REQUESTER_ENROLLED, .device = d}, NULL) != ADMITTED_NO;
+}
+
+bool admission_is_no_token(const struct factor *leaf, const void *)
+{
+    return evidence_of(leaf) == NULL || evidence_of(leaf)->subject != OF_CALLER;
+}
+
+bool admission_needs_token(const struct admission_question *q, const struct device *d)
+{
+    struct admission_question without = *q;
+    without.filter = admission_is_no_token;
+    return !admission_may_open(&without, d) && admission_may_open(q, d);
 }
 
 unsigned admission_count_approvers(const struct admission_question *q, const struct approvals_terms *t,

@@ -35,6 +35,9 @@ enum admitted admission_of_stage(const struct admission_question *q, const struc
                                  const struct requester *who, struct err *why);
 /* Returns whether admission_of does not refuse this row of the inventory. */
 bool admission_may_open(const struct admission_question *q, const struct device *d);
+/* Is this row admitted, but only together with a signed token? */
+bool admission_needs_token(const struct admission_question *q, const struct device *d);
+bool admission_is_no_token(const struct factor *leaf, const void *); /* a requester_filter */
 
 struct approvals_terms;
 /* Counts the people of the factor's set who could approve this requester. */

@@ -11,18 +11,6 @@ struct admission_question access_workloads_question(const struct access_network 
     return (struct admission_question){p, envelope, .root = n->root, .status = n->status};
 }
 
-bool access_workloads_is_no_token(const struct factor *leaf, const void *)
-{
-    return evidence_of(leaf) == NULL || evidence_of(leaf)->subject != OF_CALLER;
-}
-
-bool access_workloads_needs_token(const struct admission_question *q, const struct device *d)
-{
-    struct admission_question without = *q;
-    without.filter = access_workloads_is_no_token;
-    return !admission_may_open(&without, d) && admission_may_open(q, d);
-}
-
 enum admitted access_workloads_match(const struct policy *p, const struct device *d, const struct json_t *pcrs)
 {
     const struct admission_question q = {p, .assumes_conditions = true};

@@ -12,10 +12,6 @@
 struct admission_question access_workloads_question(const struct access_network *n, const struct policy *p,
                                                     const struct envelope *envelope);
 
-/* Is this reader admitted only together with a signed token? */
-bool access_workloads_needs_token(const struct admission_question *q, const struct device *d);
-bool access_workloads_is_no_token(const struct factor *leaf, const void *); /* a requester_filter */
-
 /* The next four functions concern the policy's text alone, and take its conditions, such as approvals, as met. */
 
 /* `pcrs` has the values that are known of the workload, like {"pcrs.7": HEX}. It may be NULL. */

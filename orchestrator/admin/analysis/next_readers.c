@@ -28,8 +28,8 @@ static struct admission_question question_of(const struct shelf *s, const struct
 static void add_reader(void *listing, const struct requester *who, enum admitted)
 {
     struct listing *l = listing;
-    if (l->except != NULL && who->device != NULL && access_workloads_needs_token(l->except, who->device) &&
-        !access_workloads_needs_token(l->question, who->device))
+    if (l->except != NULL && who->device != NULL && admission_needs_token(l->except, who->device) &&
+        !admission_needs_token(l->question, who->device))
         access_names_add(&l->without_token, who->device->id);
 
     const bool is_no_reader = who->device == NULL && who->kind == REQUESTER_ENROLLED;

@@ -211,7 +211,8 @@ static void describe_claim(const struct document *policy, struct change_words *w
         change_words_add(w, WORDS_CHANGES, "Policy %s becomes an old policy of the names %s*.", policy->name,
                          claim.text);
     else if (claim.is_claimed)
-        change_words_add(w, WORDS_CHANGES, "Policy %s serves the names %s*.", policy->name, claim.text);
+        change_words_add(w, WORDS_CHANGES, "Policy %s %sserves the names %s*.", policy->name,
+                         claim.is_further ? "also " : "", claim.text);
     else
         change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
 }

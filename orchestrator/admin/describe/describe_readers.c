@@ -155,7 +155,7 @@ static enum standing standing_of(const struct admission_question *q, const char 
     WORDS_COPY(d.id, pattern);
     if (q->policy == NULL || !admission_may_open(q, &d))
         return REFUSED;
-    return access_workloads_needs_token(q, &d) ? WITH_TOKEN : ALONE;
+    return admission_needs_token(q, &d) ? WITH_TOKEN : ALONE;
 }
 
 /* Lists the names and patterns that have these standings before and after. */

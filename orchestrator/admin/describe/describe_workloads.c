@@ -88,7 +88,7 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
     const enum admitted match = has_source ? ADMITTED_YES : describe_pcrs_match(&k->requests, policy, d);
 
     struct difference *to = &k->differences[p - k->both->policies];
-    const bool needs_token = match != ADMITTED_NO && access_workloads_needs_token(&to->question[AFTER], d);
+    const bool needs_token = match != ADMITTED_NO && admission_needs_token(&to->question[AFTER], d);
     access_names_add(&to->gained[needs_token ? GAIN_WITH_TOKEN : gain_of(is_named, match)], d->id);
     to->carried_count += was_enrolled && is_carried_over(k->both, p, d);
     if (match == ADMITTED_NO)
@@ -102,8 +102,8 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
 
 static void compare_tokens(struct difference *to, const struct device *before, const struct device *after)
 {
-    const bool needed_token = access_workloads_needs_token(&to->question[BEFORE], before);
-    if (needed_token != access_workloads_needs_token(&to->question[AFTER], after))
+    const bool needed_token = admission_needs_token(&to->question[BEFORE], before);
+    if (needed_token != admission_needs_token(&to->question[AFTER], after))
         access_names_add(needed_token ? &to->gained[GAIN_NO_TOKEN] : &to->need_token, after->id);
 }
 

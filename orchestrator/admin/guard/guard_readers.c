@@ -10,7 +10,6 @@
 #include "common/factors/fleet.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
-#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/printed.h"
 #include <jansson.h>
 #include <string.h>
@@ -85,7 +84,7 @@ static int find_workload(void *judging, const struct device *d)
     const struct judging *j = judging;
     if (!admission_may_open(&j->before, d) || is_removed(j, &(struct requester){REQUESTER_ENROLLED, .device = d}))
         return 0;
-    return j->keeps_subject || !access_workloads_needs_token(&j->before, d);
+    return j->keeps_subject || !admission_needs_token(&j->before, d);
 }
 
 static bool keeps_named_reader(struct judging *j)
@@ -144,7 +143,7 @@ static enum guard_readers_effect judge_first_token(struct judging j, struct err 
 {
     const bool has_unenrolled = readers_include_unenrolled(&j.after);
     j.before.status = j.after.status;
-    j.before.filter = j.after.filter = access_workloads_is_no_token;
+    j.before.filter = j.after.filter = admission_is_no_token;
     if (has_unenrolled || readers_check(&j.after, &j.sides->after.search, &(struct err){}) == 0 ||
         readers_check(&j.before, &j.sides->before.search, &(struct err){}) != 0)
         return READERS_REMAIN;

@@ -67,7 +67,7 @@ static enum consent consent_of(const struct remote *r, const struct document *po
 
 /* An envelope opens under the policy version that it names. Without the owner's signature, the policy role alone could
  * weaken the rules for the next value. */
-static int choose_policy(const struct remote *r, const char *name, struct put_plan *plan, struct err *err)
+static int choose_policy(struct remote *r, const char *name, struct put_plan *plan, struct err *err)
 {
     if (name == NULL)
         TRY(put_policy_default(r, &plan->secret, &name, err));
@@ -335,7 +335,7 @@ static void doubt_rolled_back_rules(struct put_plan *plan, const struct put_choi
 }
 
 /* A removed version counts too, as long as the nodes have it. */
-static int inherit(const struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
+static int inherit(struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
 {
     const struct remote_secret *held = &plan->held;
     const struct envelope *previous = &held->latest->envelope;

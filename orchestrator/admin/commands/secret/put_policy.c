@@ -70,12 +70,12 @@ static bool is_stricter(void *choice, const struct prefix_entry *e, const struct
 }
 
 /* Whoever forgets --policy for the next secret of that kind would store it under weaker rules. */
-static int check_further(const struct remote *r, const struct prefix_policies *s, const struct root_owner *o,
-                         struct choice c, enum prefix_search search, struct err *err)
+static int check_further(struct remote *r, const struct prefix_policies *s, const struct root_owner *o, struct choice c,
+                         enum prefix_search search, struct err *err)
 {
     CLEANUP(prefix_list_done) struct prefix_list l = {};
     prefix_list_init(&l, s, o, (struct prefix_filter){is_stricter, &c});
-    const int rc = prefix_list_search(&l, (struct remote *)r, search, err);
+    const int rc = prefix_list_search(&l, r, search, err);
     if (rc != 0)
         return err_wrap(err, rc, "the policies of %s* could not be listed, so try again or give --policy", o->prefix);
 
@@ -158,7 +158,7 @@ static int choose_without_own(const struct remote *r, const struct prefix_polici
 
 /* ---- the choice */
 
-static int choose(const struct remote *r, const struct named *n, enum prefix_search search, const char **ret_name,
+static int choose(struct remote *r, const struct named *n, enum prefix_search search, const char **ret_name,
                   struct err *err)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s = {};
@@ -174,7 +174,7 @@ static int choose(const struct remote *r, const struct named *n, enum prefix_sea
     return 0;
 }
 
-int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name, struct err *err)
+int put_policy_default(struct remote *r, const struct named *n, const char **ret_name, struct err *err)
 {
     return choose(r, n, PREFIX_SEARCH_VERSIONS, ret_name, err);
 }
@@ -226,7 +226,7 @@ static size_t count_signed(const struct remote *r, const struct named *n, size_t
 }
 
 /* Every put of an existing name asks this, so it takes the cheap search. */
-bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy)
+bool put_policy_is_choice(struct remote *r, const struct named *n, const char *policy)
 {
     if (count_signed(r, n, 2) < 2 || put_policy_successor(r, n, policy) != NULL)
         return false;

@@ -11,14 +11,13 @@
  * if the shelf has such a stricter policy does this ask the nodes, which replaces their answers.
  *
  * Errors: ERR_USAGE if the user must choose, ERR_POLICY if no policy lists the owner, and those of the remote. */
-MUST_CHECK int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name,
-                                  struct err *err);
+MUST_CHECK int put_policy_default(struct remote *r, const struct named *n, const char **ret_name, struct err *err);
 /* Is the result of put_policy_default certain to be the same for these two names? */
 bool put_policy_is_same_default(const struct remote *r, const char *name, const char *other);
 /* Is this the policy of the name's prefix, or else the one that a new name would get? */
 bool put_policy_is_own(const struct remote *r, const struct named *n, const char *policy);
 /* Has the owner signed several policies, and would a new name not get this one by default? */
-bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy);
+bool put_policy_is_choice(struct remote *r, const struct named *n, const char *policy);
 /* If this is an old policy of the name's prefix, returns the fitted one, and otherwise NULL. An owner of the prefix has
  * signed the versions of both that are in force. */
 const char *put_policy_successor(const struct remote *r, const struct named *n, const char *policy);

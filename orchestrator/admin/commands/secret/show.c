@@ -160,8 +160,7 @@ struct enrolled {
 static void add_enrolled(void *enrolled, const struct requester *who, enum admitted)
 {
     struct enrolled *e = enrolled;
-    access_names_add(access_workloads_needs_token(e->question, who->device) ? &e->with_token : &e->alone,
-                     who->device->id);
+    access_names_add(admission_needs_token(e->question, who->device) ? &e->with_token : &e->alone, who->device->id);
 }
 
 static void write_workloads(const struct showing *s, struct buf *out)

@@ -5,7 +5,7 @@
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
-#include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/pcr_entries.h"
 #include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -18,7 +18,6 @@ struct search {
     struct survey *survey;
     const struct prefix_policies *in_force;
     const struct document *policy;
-    json_t *entries;
     size_t count;
 };
 
@@ -30,9 +29,10 @@ static int try_workload(void *search, const struct device *d)
         revoked_check_device(k->survey->status, bytes_str(d->id), NULL) == ERR_REVOKED || k->count++ >= NAMED_MAX)
         return 0;
 
-    const json_t *checks = json_object_get(k->entries, d->id);
+    struct pcr_entries checks;
+    pcr_entries_of(k->policy, d->id, &checks);
     const bool has_tpm = !bytes_is_zero(BYTES_OF(d->ak_hash));
-    const bool ignores_tpm = has_tpm && json_is_array(checks) && json_array_size(checks) == 0;
+    const bool ignores_tpm = has_tpm && checks.count == 0 && access_workloads_is_listed(&k->policy->policy, d->id);
     const struct finding f = {.name = FINDING_WORKLOAD_WITHOUT_EVIDENCE,
                               .state = ignores_tpm ? SURVEY_WARNING : SURVEY_OK,
                               .subject = d->id,
@@ -53,8 +53,7 @@ static void find_in_policy(struct survey *s, const struct prefix_policies *in_fo
         tpm_policy_is_checked(&policy->policy, s->network.inventory, s->status))
         return;
 
-    json_auto_t *entries = policy_entries_list(policy);
-    struct search k = {s, in_force, policy, entries, 0};
+    struct search k = {s, in_force, policy, 0};
     (void)!devices_each(s->network.inventory, try_workload, &k, NULL);
     if (k.count > NAMED_MAX)
         findings_add(s, FINDING_WORKLOAD_WITHOUT_EVIDENCE, NULL, "%zu more workloads pass %s without evidence",
