@@ -155,3 +155,47 @@ json_t *pcr_entries_names(const struct document *policy)
     }
     return names;
 }
+
+static bool has_name(const struct factor *f, const char *workload)
+{
+    const struct device_name_terms *t = f->type == &device_name_factor ? f->terms : NULL;
+    for (size_t i = 0; t != NULL && i < t->count; i++)
+        if (!t->patterns[i].has_star && str_equal(t->patterns[i].head, workload))
+            return true;
+
+    for (size_t i = 0; i < f->child_count; i++)
+        if (has_name(&f->children[i], workload))
+            return true;
+    return false;
+}
+
+bool pcr_entries_is_named(const struct document *policy, const char *workload)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.stage_count; i++)
+        if (has_name(&policy->policy.stages[i].factors, workload))
+            return !policy_entries_is_placeholder(workload);
+    return false;
+}
+
+static void list_named(const struct document *policy, const char *workload, struct pcr_entries *ret)
+{
+    pcr_entries_of(pcr_entries_is_named(policy, workload) ? policy : NULL, workload, ret);
+}
+
+bool pcr_entries_cover(const struct document *policy, const struct document *other, const struct document *part,
+                       const char *workload)
+{
+    struct pcr_entries first, second, wanted;
+    list_named(policy, workload, &first);
+    list_named(other, workload, &second);
+    list_named(part, workload, &wanted);
+    for (size_t i = 0; i < wanted.count; i++)
+        if (!pcr_entries_has(&first, wanted.at[i]) && !pcr_entries_has(&second, wanted.at[i]))
+            return false;
+    return true;
+}
+
+bool pcr_entries_pin(const struct document *policy, const char *workload)
+{
+    return !pcr_entries_cover(NULL, NULL, policy, workload);
+}

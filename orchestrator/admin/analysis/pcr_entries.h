@@ -21,9 +21,15 @@ void pcr_entries_of(const struct document *policy, const char *workload, struct 
 void pcr_entries_add_patterns(const struct factor *tree, json_t *to);
 /* Returns {WORKLOAD: true} for the exact names, without the placeholder. `policy` may be NULL. */
 json_t *pcr_entries_names(const struct document *policy);
+bool pcr_entries_is_named(const struct document *policy, const char *workload); /* among those */
 
 bool pcr_entries_has(const struct pcr_entries *list, const struct reference *values);
 bool pcr_entries_include(const struct pcr_entries *list, const struct pcr_entries *part);
+/* Does one of the policies accept each set of values that `part` has for the workload? Only a policy that has exactly
+ * this name counts. Each may be NULL. */
+bool pcr_entries_cover(const struct document *policy, const struct document *other, const struct document *part,
+                       const char *workload);
+bool pcr_entries_pin(const struct document *policy, const char *workload); /* it names it, with a TPM factor */
 
 uint32_t pcr_entries_listed(const struct reference *values); /* a bit for each PCR of the SHA-256 bank */
 /* Returns a bit for each PCR that both list, and for which `now` has a value that `was` lacks. */

@@ -4,9 +4,9 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/pcr_entries.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -234,17 +234,24 @@ int change_names_each(const struct change *c, change_names_visit visit, void *ar
 
 /* ---- subjects */
 
-/* Returns the number of workloads in `entries` for which `others` has something else. `verb` is for those that it
- * lacks. */
-static size_t add_entries(const struct listing *k, const char *policy, json_t *entries, const json_t *others,
-                          const char *verb)
+static bool has_same_entry(const struct document *a, const struct document *b, const char *workload)
 {
+    return pcr_entries_is_named(a, workload) == pcr_entries_is_named(b, workload) &&
+           pcr_entries_cover(a, NULL, b, workload) && pcr_entries_cover(b, NULL, a, workload);
+}
+
+/* Returns the number of workloads in `version` for which `other` has something else. `verb` is for those that it lacks.
+ */
+static size_t add_entries(const struct listing *k, const char *policy, const struct document *version,
+                          const struct document *other, const char *verb)
+{
+    json_auto_t *names = pcr_entries_names(version);
     size_t count = 0;
-    for (EACH_MEMBER(i, entries)) {
+    for (EACH_MEMBER(i, names)) {
         const char *name = json_object_iter_key(i);
-        if (policy_entries_is_placeholder(name) || json_equal(json_object_iter_value(i), json_object_get(others, name)))
+        if (has_same_entry(version, other, name))
             continue;
-        add_subject(k, "workload ", name, json_object_get(others, name) == NULL ? verb : "update in policy", policy);
+        add_subject(k, "workload ", name, pcr_entries_is_named(other, name) ? "update in policy" : verb, policy);
         count++;
     }
     return count;
@@ -276,10 +283,8 @@ static bool has_same_approvers(const struct change_document *d)
 static void add_policy(const struct listing *k, const struct change_document *d)
 {
     const char *name = d->next->name;
-    json_auto_t *before = policy_entries_list(d->before);
-    json_auto_t *next = policy_entries_list(d->next);
-    const size_t workload_count =
-        add_entries(k, name, next, before, "add to policy") + add_entries(k, name, before, next, "remove from policy");
+    const size_t workload_count = add_entries(k, name, d->next, d->before, "add to policy") +
+                                  add_entries(k, name, d->before, d->next, "remove from policy");
 
     const struct policy_prefix prefix = policy_prefix_of(d->next);
     if (d->before == NULL && prefix.is_claimed && !prefix.is_further)
@@ -312,10 +317,7 @@ bool change_names_in_policy(const struct change_document *d, const char *name)
     if (is_approver && (d->before == NULL || !has_same_approvers(d)))
         return true;
 
-    json_auto_t *before = policy_entries_list(d->before);
-    json_auto_t *next = policy_entries_list(d->next);
-    const json_t *a = json_object_get(before, name), *b = json_object_get(next, name);
-    return a != b && !json_equal(a, b);
+    return !has_same_entry(d->before, d->next, name);
 }
 
 static void skip_name(void *, struct change_name)

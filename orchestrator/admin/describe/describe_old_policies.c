@@ -84,51 +84,42 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
 
 /* ---- later changes of the prefix's own policy */
 
-static bool includes_values(const json_t *list, const json_t *part)
-{
-    json_auto_t *both = json_copy((json_t *)list);
-    return json_array_extend(both, (json_t *)part) == 0 && policy_entries_have_same_pcrs(list, both);
-}
-
 /* Lists the workloads for which `had` and `stays` accept something that `has` does not. */
-static struct access_names list_remaining(json_t *had, const json_t *has, const json_t *stays)
+static struct access_names list_remaining(const struct document *had, const struct document *has,
+                                          const struct document *stays)
 {
+    json_auto_t *named = pcr_entries_names(had);
     struct access_names names = {.count = 0};
-    for (EACH_MEMBER(i, had)) {
+    for (EACH_MEMBER(i, named)) {
         const char *name = json_object_iter_key(i);
-        const json_t *now = json_object_get(has, name), *old = json_object_get(stays, name);
-        if (!policy_entries_is_placeholder(name) && old != NULL && !includes_values(now, json_object_iter_value(i)) &&
-            !includes_values(now, old))
+        const bool keeps_values =
+            !pcr_entries_cover(has, NULL, had, name) && !pcr_entries_cover(has, NULL, stays, name);
+        if (pcr_entries_is_named(stays, name) && (keeps_values || !pcr_entries_is_named(has, name)))
             access_names_add(&names, name);
     }
     return names;
 }
 
-/* Lists the workloads of which `has` accepts something that neither `had` nor `stays` does. */
-static struct access_names list_gaining(const json_t *had, json_t *has, const json_t *stays)
+/* Lists those of `named` of which `has` accepts something that neither `had` nor `stays` does. */
+static struct access_names list_gaining(json_t *named, const struct document *had, const struct document *has,
+                                        const struct document *stays)
 {
     struct access_names names = {.count = 0};
-    for (EACH_MEMBER(i, has)) {
+    for (EACH_MEMBER(i, named)) {
         const char *name = json_object_iter_key(i);
-        json_t *was = json_object_get(had, name), *old = json_object_get(stays, name);
-        json_auto_t *known = json_array();
-        (void)json_array_extend(known, was);
-        (void)json_array_extend(known, old);
-
-        const bool is_unchecked = old != NULL && json_array_size(old) == 0;
-        const bool gains =
-            (was == NULL && old == NULL) || (!is_unchecked && !includes_values(known, json_object_iter_value(i)));
-        if (gains && !policy_entries_is_placeholder(name))
+        const bool is_new = !pcr_entries_is_named(had, name) && !pcr_entries_is_named(stays, name);
+        const bool is_unchecked = pcr_entries_is_named(stays, name) && !pcr_entries_pin(stays, name);
+        if (is_new || (!is_unchecked && !pcr_entries_cover(had, stays, has, name)))
             access_names_add(&names, name);
     }
     return names;
 }
 
-static void describe_excluded(const struct access_names *excluded, const json_t *entries, const struct document *own,
-                              const char *old, const char *versions, const char *when, struct change_words *w)
+static void describe_excluded(const struct access_names *excluded, const struct document *own, const char *old,
+                              const char *versions, const char *when, struct change_words *w)
 {
     const char *first = excluded->at[0];
-    const bool has_values = json_array_size(json_object_get(entries, first)) > 0;
+    const bool has_values = pcr_entries_pin(own, first);
     change_words_add(w, WORDS_WARNINGS,
                      "%s cannot open what is still under the old policy %s: %s. Once %s, `enfilade add "
                      "--workloads %s%s%s --for policy/%s` proposes that%s.",
@@ -140,17 +131,16 @@ static void describe_excluded(const struct access_names *excluded, const json_t 
 static void describe_edit(struct compared_policy *old, const struct compared_policy *own, const char *prefix,
                           struct change_words *w)
 {
-    json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
-    json_auto_t *was = policy_entries_list(old->version[BEFORE]), *stays = policy_entries_list(old->version[AFTER]);
+    const struct document *had = own->version[BEFORE], *has = own->version[AFTER], *stays = old->version[AFTER];
+    json_auto_t *named = pcr_entries_names(has), *widened = pcr_entries_names(stays);
     const bool is_lifted = old->version[BEFORE] == NULL; /* it has missed what happened during its halt */
     const struct access_names remaining = list_remaining(had, has, stays),
-                              excluded = list_gaining(is_lifted ? NULL : had, has, stays);
-    json_auto_t *widened = json_copy(stays);
-    for (EACH_MEMBER(i, stays))
+                              excluded = list_gaining(named, is_lifted ? NULL : had, has, stays);
+    for (EACH_MEMBER(i, compared_entries(old, AFTER)))
         if (describe_stricter_applies(old, json_object_iter_key(i)))
             (void)json_object_del(widened, json_object_iter_key(i));
 
-    const struct access_names included = list_gaining(was, widened, NULL);
+    const struct access_names included = list_gaining(widened, old->version[BEFORE], stays, NULL);
     const struct description versions = describe_versions(old->old_versions, prefix);
     const char *name = old->version[AFTER]->name;
 
@@ -158,7 +148,7 @@ static void describe_edit(struct compared_policy *old, const struct compared_pol
         change_words_add(w, WORDS_ACCESS, "Older versions open for %s too, under the old policy %s: %s.",
                          access_names_describe(&included).text, name, versions.text);
     if (excluded.count > 0)
-        describe_excluded(&excluded, has, own->version[AFTER], name, versions.text, "this change is applied", w);
+        describe_excluded(&excluded, own->version[AFTER], name, versions.text, "this change is applied", w);
     if (remaining.count > 0)
         change_words_add(w, WORDS_WARNINGS,
                          "The old policy %s still admits %s as before, although this change refuses them or some of "
@@ -235,12 +225,12 @@ static void describe_halted(const struct compared *k, struct change_words *w)
         const struct document *old = prefix_policies_find(&all, json_object_iter_key(i));
         const struct policy_prefix claim = policy_prefix_of(old);
         const struct compared_policy *own = find_own(k, AFTER, claim.text);
-        json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
+        json_auto_t *named = pcr_entries_names(own->version[AFTER]);
         const struct document *edited = change_find(k->change, k->change->phase_count, DOCUMENT_POLICY, old->name);
-        json_auto_t *stays = policy_entries_list(edited != NULL ? edited : old);
-        const struct access_names excluded = list_gaining(had, has, stays);
+        const struct access_names excluded =
+            list_gaining(named, own->version[BEFORE], own->version[AFTER], edited != NULL ? edited : old);
         if (excluded.count > 0)
-            describe_excluded(&excluded, has, own->version[AFTER], old->name,
+            describe_excluded(&excluded, own->version[AFTER], old->name,
                               describe_versions(json_object_iter_value(i), claim.text).text, "its halt is lifted", w);
     }
 }
@@ -253,7 +243,7 @@ static void describe_returned(const struct compared *k, const struct document *o
     if (own == NULL || !change_has_edit(k->change, CHANGE_LIFT_DEVICE, NULL))
         return;
 
-    json_auto_t *entries = policy_entries_list(old);
+    json_auto_t *entries = pcr_entries_names(old);
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
         if (change_has_edit(k->change, CHANGE_LIFT_DEVICE, name) &&
