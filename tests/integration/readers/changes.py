@@ -1,7 +1,6 @@
 # changes: the table of the changes that people make.
 """A change is a function that gets the network and its arguments, prepares Alice's files, and returns a Change. It raises Impossible if
 it makes no sense now. ARGUMENTS has the values that a seed chooses from, by the name of the parameter."""
-import copy
 import dataclasses
 import fnmatch
 import json
@@ -141,14 +140,23 @@ def drop_and_limit(net, policy, pattern):
     return edited(net, draft, also_removes=frozenset(fnmatch.filter(of_kind(HOST), pattern)))
 
 
-@weight(4)
-def toggle_tpm(net, policy):
-    """The first alternative for hosts gains or loses the check of their TPMs."""
+def toggle(factors, factor):
+    others = [other for other in factors if other.keys() != factor.keys()]
+    factors[:] = others + [factor] * (others == factors)
+
+
+def toggled_for_first_hosts(net, policy, factor):
+    """The first alternative for hosts gains the factor, or loses those of its kind."""
     draft = net.policies[policy].copy()
     reader = next((reader for reader in draft.readers if "device_name" in reader[0]), None)
     require(reader)
-    reader[1:] = [] if reader[1:] else [{"evidence": copy.deepcopy(net.first_evidence)}]
+    toggle(reader, factor)
     return edited(net, draft)
+
+
+@weight(4)
+def toggle_tpm(net, policy):
+    return toggled_for_first_hosts(net, policy, {"evidence": net.first_evidence})
 
 
 # ---- tokens and fleets
@@ -191,8 +199,7 @@ def drop_fleet(net, prefix):
 
 def toggled(net, policy, condition):
     draft = net.policies[policy].copy()
-    draft.conditions = [factor for factor in draft.conditions if factor.keys() != condition.keys()]
-    draft.conditions += [condition] * (draft.conditions == net.policies[policy].conditions)
+    toggle(draft.conditions, condition)
     return edited(net, draft)
 
 
