@@ -159,6 +159,13 @@ def toggle_tpm(net, policy):
     return toggled_for_first_hosts(net, policy, {"evidence": net.first_evidence})
 
 
+@weight(2)
+def toggle_own_secrets_of_first(net, policy):
+    """The other alternatives keep all secrets, as for a host that makes backups."""
+    require(len(net.policies[policy].readers) > 1)
+    return toggled_for_first_hosts(net, policy, {"own_secrets": {"prefix": net.prefixes[policy]}})
+
+
 # ---- tokens and fleets
 
 @weight(2)
