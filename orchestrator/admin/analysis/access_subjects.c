@@ -73,6 +73,13 @@ bool access_subjects_are_divided(const struct policy *p)
     return policy_leaves_pass(p, NULL, NULL, NULL) && !policy_leaves_pass(p, NULL, ignores_secret, NULL);
 }
 
+bool access_subjects_is_limited(const struct admission_question *q, const struct requester *who)
+{
+    struct admission_question without = *q;
+    without.filter = ignores_secret;
+    return admission_of(&without, who, NULL) == ADMITTED_NO && admission_of(q, who, NULL) != ADMITTED_NO;
+}
+
 int access_subjects_check_name(const struct policy *p, const char *secret_name, struct err *err)
 {
     const struct admission_question q = {p, .secret_name = secret_name, .assumes_conditions = true};

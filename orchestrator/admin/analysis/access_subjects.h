@@ -13,6 +13,7 @@ struct description access_subjects_describe(const struct requester *who);
 struct description access_subjects_explain_refusal(const struct requester *who);
 
 bool access_subjects_are_divided(const struct policy *p); /* every reader opens only the secrets below its own name */
+bool access_subjects_is_limited(const struct admission_question *q, const struct requester *who); /* the same for one */
 /* Returns ERR_POLICY if `own_secrets` lets no caller open a secret with this name. */
 MUST_CHECK int access_subjects_check_name(const struct policy *p, const char *secret_name, struct err *err);
 

@@ -21,6 +21,42 @@ static bool admits(const struct admission_question *q, const struct requester *w
     return q->policy != NULL && admission_of(q, who, NULL) != ADMITTED_NO;
 }
 
+/* ---- own secrets */
+
+/* Does `own_secrets` limit the readers of the first version, and not those of the second? */
+static bool is_only_divided(const struct policy *p, const struct policy *other)
+{
+    return p != NULL && other != NULL && access_subjects_are_divided(p) && !access_subjects_are_divided(other) &&
+           policy_leaves_pass(other, NULL, NULL, NULL);
+}
+
+enum readers_limit describe_readers_compare_limit(const struct readers_versions *v, const struct requester *before,
+                                                  const struct requester *after)
+{
+    if (!admits(&v->before, before) || !admits(&v->after, after))
+        return LIMIT_STAYS;
+
+    const bool was_limited = access_subjects_is_limited(&v->before, before);
+    if (was_limited == access_subjects_is_limited(&v->after, after))
+        return LIMIT_STAYS;
+
+    /* One sentence covers a limit that begins or ends for all readers. */
+    if (is_only_divided(v->before.policy, v->after.policy) || is_only_divided(v->after.policy, v->before.policy))
+        return LIMIT_STAYS;
+    return was_limited ? LIMIT_ENDS : LIMIT_BEGINS;
+}
+
+void describe_readers_limit(const struct readers_versions *v, const char *readers, enum readers_limit limit,
+                            struct change_words *w)
+{
+    if (limit == LIMIT_ENDS)
+        change_words_add(w, WORDS_ACCESS, "%s can now open %s, and not only what is below their own name.", readers,
+                         v->secrets);
+    if (limit == LIMIT_BEGINS)
+        change_words_add(w, WORDS_ACCESS, "%s will be limited to what is below their own name in %s.", readers,
+                         v->secrets);
+}
+
 /* ---- readers that are not enrolled */
 
 /* Is the holder of this evidence admitted with a certificate of this kind, or with a lesser one? */
@@ -49,6 +85,11 @@ static void describe_gain(void *comparison, const struct requester *who, enum ad
     const bool is_new = !admits_up_to(&v->before, *who);
     k->has_gain |= is_new && who->kind != REQUESTER_ENROLLED;
 
+    const enum readers_limit limit =
+        who->kind != REQUESTER_ENROLLED ? describe_readers_compare_limit(v, who, who) : LIMIT_STAYS;
+    describe_readers_limit(v, access_subjects_describe(who).text, limit, k->words);
+    k->has_gain |= limit == LIMIT_ENDS;
+
     struct requester as_guest = *who;
     as_guest.kind = REQUESTER_GUEST;
     const bool was_guest = who->evidence != NULL && admits(&v->before, &as_guest);
@@ -66,13 +107,6 @@ static void describe_gain(void *comparison, const struct requester *who, enum ad
     else
         change_words_add(k->words, WORDS_ACCESS, "%s can now open %s%s.", access_subjects_describe(who).text,
                          v->secrets, who->subject == NULL ? ", by meeting its factors" : "");
-}
-
-/* Does `own_secrets` limit the readers of the first version, and not those of the second? */
-static bool is_only_divided(const struct policy *p, const struct policy *other)
-{
-    return p != NULL && other != NULL && access_subjects_are_divided(p) && !access_subjects_are_divided(other) &&
-           policy_leaves_pass(other, NULL, NULL, NULL);
 }
 
 bool describe_readers_gains(const struct readers_versions *v, struct change_words *w)
@@ -212,9 +246,27 @@ static bool describe_group(const struct readers_versions *v, enum standing befor
     return true;
 }
 
+static bool describe_limits(const struct readers_versions *v, struct change_words *w)
+{
+    json_auto_t *patterns = json_object();
+    add_patterns(v->before.policy, patterns);
+    add_patterns(v->after.policy, patterns);
+
+    bool has_gain = false;
+    for (EACH_MEMBER(i, patterns)) {
+        struct device d = {.ak_hash = {1}};
+        WORDS_COPY(d.id, json_object_iter_key(i));
+        const struct requester who = {REQUESTER_ENROLLED, .device = &d};
+        const enum readers_limit limit = describe_readers_compare_limit(v, &who, &who);
+        describe_readers_limit(v, d.id, limit, w);
+        has_gain |= limit == LIMIT_ENDS;
+    }
+    return has_gain;
+}
+
 static bool describe_workload_names(const struct readers_versions *v, struct change_words *w)
 {
-    bool has_gain = false;
+    bool has_gain = describe_limits(v, w);
     for (enum standing before = REFUSED; before < STANDINGS; before++)
         for (enum standing after = REFUSED; after < STANDINGS; after++)
             if (before != after && describe_group(v, before, after, w))

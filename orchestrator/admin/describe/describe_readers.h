@@ -12,6 +12,13 @@ struct readers_versions {
     const char *secrets;                     /* what the policy protects, such as "shop/ (policy carol)" */
 };
 
+/* How `own_secrets` changes for a reader that both versions admit, if other readers are not limited in the same way. */
+enum readers_limit { LIMIT_STAYS, LIMIT_BEGINS, LIMIT_ENDS, LIMITS };
+enum readers_limit describe_readers_compare_limit(const struct readers_versions *v, const struct requester *before,
+                                                  const struct requester *after);
+void describe_readers_limit(const struct readers_versions *v, const char *readers, enum readers_limit limit,
+                            struct change_words *w);
+
 /* These add sentences to WORDS_ACCESS. The first and the last return whether somebody gains access. */
 
 /* The subjects of tokens, the keys of fleets, measured images, and the holders of a device CA's certificate. */

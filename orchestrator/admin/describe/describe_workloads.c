@@ -32,6 +32,7 @@ struct difference {                            /* the workloads of one policy */
     bool has_unenrolled[SIDES];
     bool concerns_all; /* a workload can gain or lose access although its row and its revocation stay the same */
     struct access_names gained[GAINS], lost;
+    struct access_names limited[LIMITS];
     struct access_names need_token; /* they were admitted without one */
     size_t carried_count;           /* of `gained`: those that a new policy takes over from its prefix's former one */
     struct access_names kept;       /* listed only if the policy's prefixes change */
@@ -100,11 +101,20 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
         access_names_add(&to->enrolled, d->id);
 }
 
-static void compare_tokens(struct difference *to, const struct device *before, const struct device *after)
+static struct readers_versions versions_of(const struct difference *d, const char *secrets)
+{
+    return (struct readers_versions){d->question[BEFORE], d->question[AFTER], secrets};
+}
+
+static void compare_conditions(struct difference *to, const struct device *before, const struct device *after)
 {
     const bool needed_token = admission_needs_token(&to->question[BEFORE], before);
     if (needed_token != admission_needs_token(&to->question[AFTER], after))
         access_names_add(needed_token ? &to->gained[GAIN_NO_TOKEN] : &to->need_token, after->id);
+
+    const struct readers_versions versions = versions_of(to, NULL);
+    const struct requester was = {REQUESTER_ENROLLED, .device = before}, is = {REQUESTER_ENROLLED, .device = after};
+    access_names_add(&to->limited[describe_readers_compare_limit(&versions, &was, &is)], after->id);
 }
 
 static bool has_other_prefixes(const struct compared_policy *p)
@@ -145,7 +155,7 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         const bool is = admits(&d->question[AFTER], after);
         is_used |= is;
         if (was && is)
-            compare_tokens(d, before, after);
+            compare_conditions(d, before, after);
         if (was)
             access_names_add(is ? &d->kept : &d->lost, name);
         else if (is)
@@ -270,11 +280,6 @@ static struct description secrets_of(const struct document *policy, json_t *pref
     return text;
 }
 
-static struct readers_versions versions_of(const struct difference *d, const char *secrets)
-{
-    return (struct readers_versions){d->question[BEFORE], d->question[AFTER], secrets};
-}
-
 /* A new policy protects no stored version yet. */
 static void note_grants(const struct compared_policy *p, json_t *prefixes, const struct access_names *workloads,
                         struct change_words *w)
@@ -340,6 +345,11 @@ static void describe_gains(const struct compared *both, const struct compared_po
     note_grants(p, p->prefixes[AFTER], &d->granted, w);
 
     const struct readers_versions versions = versions_of(d, secrets.text);
+    for (enum readers_limit limit = LIMIT_BEGINS; limit < LIMITS; limit++)
+        if (d->limited[limit].count > 0)
+            describe_readers_limit(&versions, access_names_describe(&d->limited[limit]).text, limit, w);
+    gained_count += d->limited[LIMIT_ENDS].count;
+
     const bool admits_later = describe_later_workloads(d, secrets.text, w);
     const bool is_opened = describe_readers_gains(&versions, w) || admits_later;
 

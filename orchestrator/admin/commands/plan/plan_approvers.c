@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/documents/secret_name.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
@@ -295,8 +296,10 @@ static int sort_rows(struct planning *p, const struct prefix_policies *s, const 
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
         struct plan_targets covered = {};
-        const bool is_found = plan_targets_add(p, target, &covered, err) == 0;
-        if (!is_found || (plan_target_policy(target) == NULL && plan_targets_resolve(p, s, target) == NULL))
+        const struct root_owner *o = root_find_prefix(s->root, target);
+        if (o != NULL && plan_targets_resolve(p, s, target) == NULL)
+            return err_wrap(err, plan_targets_explain_absence(p, s, o, "", err), "--%s", option);
+        if (plan_targets_add(p, target, &covered, err) != 0)
             return err_set(err, ERR_CONFIG,
                            "--%s: %s stands for no policy that is in force. A prefix gets its own policy with "
                            "--team PREFIX=OWNER",

@@ -143,6 +143,13 @@ static void check_admitted(const struct checking *c, const struct file_member *w
         report(c, w, &text);
 }
 
+/* A further policy may admit the workloads of its owner's other prefixes on purpose. */
+static bool may_serve_others(const struct document *policy)
+{
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    return !claim.is_claimed || claim.is_further;
+}
+
 /* A pattern may match the name of a workload that lacks the TPM which the policy demands. */
 static bool refuses_row(const struct planning *p, const struct document *policy, const struct file_member *w)
 {
@@ -155,7 +162,7 @@ static bool refuses_row(const struct planning *p, const struct document *policy,
 static void check_refused(const struct checking *c, const struct file_member *w)
 {
     for (size_t i = 0; i < c->count; i++) {
-        const bool may_be_shared = !policy_prefix_of(c->policies[i].policy).is_claimed;
+        const bool may_be_shared = may_serve_others(c->policies[i].policy);
         if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED ||
             (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)) ||
             refuses_row(c->plan, c->policies[i].policy, w))
