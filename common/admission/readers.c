@@ -132,6 +132,31 @@ bool readers_include_unenrolled(const struct admission_question *q)
     return is_found;
 }
 
+struct exception {
+    const struct admission_question *question;
+    bool is_found;
+};
+
+static void note_exception(void *exception, const struct requester *who, enum admitted)
+{
+    struct exception *e = exception;
+    const struct device unnamed = {.id = "?"};
+    const struct requester holder = {REQUESTER_ENROLLED, &unnamed, .evidence = who->evidence, .subject = who->subject};
+    e->is_found |= who->evidence != NULL && who->kind != REQUESTER_GUEST &&
+                   !admission_may_open(e->question, &unnamed) &&
+                   admission_of(e->question, &holder, NULL) != ADMITTED_NO;
+}
+
+const char *readers_exception(const struct admission_question *q)
+{
+    struct exception e = {q, false};
+    readers_each_other(q, note_exception, &e);
+    return e.is_found
+               ? "The policy also accepts a token or other evidence from any enrolled workload that has it, even "
+                 "from one that it does not name"
+               : "";
+}
+
 /* ---- is there any? */
 
 struct attempt {

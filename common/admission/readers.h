@@ -20,6 +20,11 @@ bool readers_each_workload(const struct admission_question *q, const struct docu
 void readers_each_other(const struct admission_question *q, readers_visit visit, void *arg);
 bool readers_include_unenrolled(const struct admission_question *q);
 
+/* Returns "", or a sentence without its full stop if such evidence counts on every enrolled workload, whatever its
+ * name. No document says whether one has it, so a statement that a workload or nobody can open a secret needs this
+ * exception. */
+const char *readers_exception(const struct admission_question *q);
+
 /* Set the inventory, which may be NULL, and leave the rest zero. Using one search for many questions saves time. */
 struct readers_search {
     const struct document *inventory;

@@ -242,6 +242,9 @@ static void describe_abandoned(const struct describing *k)
             advice = printed_text(" `enfilade add --workloads NAME --for %s` adds one.",
                                   prefix_policies_target(&policies, policy).text);
 
+        if (advice.text[0] != '\0' && change_has_edit(k->change, CHANGE_REVOKE_DEVICE, NULL))
+            description_add(&advice, " ", "Status reports an outage meanwhile, and says how to end it without one.");
+
         json_auto_t *prefixes = change_words_list(json_object_iter_value(i), ", ");
         change_words_add(k->words, WORDS_SECRETS,
                          "The stored values of %s (policy %s) become unavailable, because no workload is left that can "

@@ -49,12 +49,9 @@ enum readers_limit describe_readers_compare_limit(const struct readers_versions 
 void describe_readers_limit(const struct readers_versions *v, const char *readers, enum readers_limit limit,
                             struct change_words *w)
 {
-    if (limit == LIMIT_ENDS)
-        change_words_add(w, WORDS_ACCESS, "%s can now open %s, and not only what is below their own name.", readers,
-                         v->secrets);
-    if (limit == LIMIT_BEGINS)
-        change_words_add(w, WORDS_ACCESS, "%s will be limited to what is below their own name in %s.", readers,
-                         v->secrets);
+    if (limit != LIMIT_STAYS)
+        change_words_add(w, WORDS_ACCESS, "%s: access to %s is %s limited to what is below their own name.", readers,
+                         v->secrets, limit == LIMIT_BEGINS ? "now" : "no longer");
 }
 
 /* ---- readers that are not enrolled */

@@ -2,6 +2,7 @@
  *
  * A workload gains a prefix if a policy newly admits it, or if a policy that admits it newly protects that prefix. */
 #include "common/admission/tpm_policy.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
@@ -13,6 +14,7 @@
 #include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_label.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
+#include "orchestrator/admin/analysis/prefix_list.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_rows.h"
@@ -365,6 +367,44 @@ static void describe_gains(const struct compared *both, const struct compared_po
         change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
 }
 
+struct left_behind {
+    const struct access_network *network;
+    struct device workload;
+};
+
+static bool admits_lost(void *comparison, const struct prefix_entry *e, const struct document *envelope)
+{
+    const struct left_behind *k = comparison;
+    const struct admission_question q =
+        access_workloads_question(k->network, &e->policy->policy, envelope != NULL ? &envelope->envelope : NULL);
+    return admission_may_open(&q, &k->workload);
+}
+
+/* `remove --for PREFIX` reaches all policies, but an edited file and `--for policy/NAME` reach only one. */
+static void describe_left_behind(const struct compared *both, const struct compared_policy *p,
+                                 const struct access_names *lost, struct change_words *w)
+{
+    const struct root_owner *o = prefix_policies_prefix_of(&both->in_force[AFTER], p->version[AFTER]);
+    if (o == NULL || policy_prefix_of(p->version[AFTER]).is_old)
+        return;
+
+    for (size_t i = 0; i < lost->count && i < ACCESS_NAMES_SHOWN; i++) {
+        struct left_behind k = {.network = &both->network[AFTER]};
+        if (change_has_edit(both->change, CHANGE_REVOKE_DEVICE, lost->at[i]) ||
+            devices_by_id(k.network->inventory, bytes_str(lost->at[i]), &k.workload, NULL) != 0)
+            continue;
+
+        CLEANUP(prefix_list_done) struct prefix_list l = {};
+        prefix_list_init(&l, &both->in_force[AFTER], o, (struct prefix_filter){admits_lost, &k});
+        (void)!prefix_list_search(&l, both->remote, PREFIX_SEARCH_VERSIONS, &(struct err){});
+        for (const struct prefix_entry *e = l.at; e < l.at + l.count; e++)
+            if (json_object_size(e->secrets) > 0)
+                change_words_add(w, WORDS_WARNINGS,
+                                 "%s keeps its access under %s. `enfilade remove %s --for policy/%s` ends that.",
+                                 lost->at[i], prefix_list_describe(&l, e).text, lost->at[i], e->policy->name);
+    }
+}
+
 static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
@@ -495,6 +535,11 @@ static void describe_policy_difference(const struct compared *both, struct compa
     if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
         return;
 
+    if (p->has_new_rules && readers_exception(&d->question[AFTER])[0] != '\0')
+        change_words_add(w, WORDS_WARNINGS, "%s. That is true of %s.", readers_exception(&d->question[AFTER]),
+                         policy_label(&both->in_force[AFTER], p->version[AFTER]->name).text);
+    if (p->has_new_rules)
+        describe_left_behind(both, p, &d->lost, w);
     describe_returning_name(both, p, w);
     if (p->version[AFTER] != p->version[BEFORE])
         describe_further_signers(both, p, w);

@@ -173,7 +173,9 @@ static enum guard_readers_effect judge(struct guard_readers *g, const struct pol
         return READERS_LOCKED_OUT;
     }
 
-    (void)err_set(ret_why, ERR_POLICY, "its last reader is %s", are_all_revoked ? "revoked" : "removed");
+    const char *exception = readers_exception(&j.after);
+    (void)err_set(ret_why, ERR_POLICY, "its last reader is %s%s%s", are_all_revoked ? "revoked" : "removed",
+                  exception[0] != '\0' ? ". " : "", exception);
     j.after.envelope = NULL;
     return readers_check(&j.after, &g->after.search, &(struct err){}) != 0 ? READERS_ALL_LEAVE : READERS_LEAVE;
 }

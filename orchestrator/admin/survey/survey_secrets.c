@@ -194,6 +194,8 @@ static int explain_revoked(const struct survey *s, const struct survey_secret *s
     if (is_complete && !g.has_pattern && strlen(g.names.text) <= REMOVED_NAMES_MAX)
         description_add(&advice, ". ", "If nobody is meant to read there, run `enfilade remove %s --for %s`",
                         g.names.text, target.text);
+    if (readers_exception(&text)[0] != '\0')
+        description_add(&advice, ". ", "%s", readers_exception(&text));
     return err_set(err, ERR_REVOKED, "nobody can pass %s: every workload that it admits is revoked; %s",
                    policy_label(&policies, secret->policy->name).text, advice.text);
 }

@@ -177,6 +177,8 @@ class Owned(unittest.TestCase):
         net.agree("add --workloads web-2 --for shop/")
         self.assertEqual(self.opened("web-2", "shop/db", "shop/lined", "shop/copied"), ["shop/db"])
 
+        self.assertIn("web-1 keeps its access under policy copied, which has shop/copied. `enfilade remove web-1 --for policy/copied` ends that",
+                      " ".join(net.do("carol", "remove web-1 --for policy/carol --dry-run").out.split()))
         net.put("mail/stray", "--policy copied")
         self.assertRegex(self.refused("remove web-1 --for shop/"), r"under policy copied, which also protects mail/\*.*add policy/copied to --for")
         net.put("mail/stray", "--policy mail --earlier withdraw")
@@ -190,7 +192,7 @@ class Owned(unittest.TestCase):
     def test_pattern(self):
         net = self.start()
         self.new_policy("web", "--workloads 'web-*' --evidence none")
-        self.assertIn("policy web would still admit web-1", self.refused("remove web-1 --for shop/"))
+        self.assertRegex(self.refused("remove web-1 --for shop/"), "policy web would still admit web-1.*To leave policy web as it is")
         net.agree("remove policy/web")
         net.agree(f"add --approvers shop/={PEOPLE}")
         net.agree("remove web-1 --for shop/")

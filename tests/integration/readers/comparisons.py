@@ -164,7 +164,7 @@ def find_unsaid(net, text, claims, before, after, policy, is_explained=lambda ca
             is_named = any((claim.policy, claim.is_gain) == (policy, is_gain) and caller in claim.reader.callers(net) for claim in claims)
             own_name = CALLERS[caller].own_name
             keeps_own = own_name and not any(f"/{own_name}/" in secret for secret in secrets)
-            is_limited = keeps_own and sentences.explains_own_secrets(net, text, policy, is_gain)
+            is_limited = keeps_own and sentences.explains_own_secrets(net, text, policy, caller, is_gain)
             if secrets and not (is_named or is_limited or is_explained(caller, is_gain)):
                 yield f"nothing says that {caller} {'gains' if is_gain else 'loses'} {sorted(secrets)} (policy {policy})"
 

@@ -31,9 +31,16 @@ class Fixed(unittest.TestCase):
         for description in printed.descriptions:
             self.assertEqual([claim for claim in sentences.claims_in(self.net, description) if claim.is_gain], [])
             self.assertIn(sentences.TPM_CHECK_ENDS, description)
+            self.assertIn(sentences.TOKEN_ON_ANY_HOST, description)
 
         self.take("revoke web-1")  # Status must not count on the job either.
         self.assert_outage(SHOP)
+        self.assertIn(sentences.TOKEN_ON_ANY_HOST, str(self.net.status()["findings"]))
+
+    def test_own_secrets_for_some(self):
+        self.steps.prepare("add_host web-2 carol")
+        for _ in range(2):
+            self.assertIn("limited to what is below their own name", self.take("toggle_own_secrets_of_first carol").descriptions[0])
 
     def test_put_takes_from_hosts(self):
         self.steps.prepare(f"add_policy shop/ {JOB} api/token")

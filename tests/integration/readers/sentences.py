@@ -9,6 +9,7 @@ ANYBODY = "who can connect to the nodes"
 NONE_UNAVAILABLE = "None becomes unavailable"
 TPM_CHECK_ENDS = "The TPM check no longer protects"
 WITH_TOKEN, WITHOUT_TOKEN = "only with a token", "without a token"
+TOKEN_ON_ANY_HOST = "from any enrolled workload that has it"
 ENROL_AGAIN = "enfilade enroll INVITATION"
 OUTAGE_REFUSAL = r"--allow-outage|would close"
 
@@ -103,9 +104,11 @@ def further_target_in(refusal):
     return "".join(re.findall(r"If that is intended, add (policy/[\w-]+) to --for", refusal)[:1])
 
 
-def explains_own_secrets(net, text, policy, is_gain):
-    subjects = re.findall(f"The readers of (.*) are {'no longer' if is_gain else 'now'} limited to what is below their own name", text)
-    return policy in policies_in(net, " ".join(subjects))
+def explains_own_secrets(net, text, policy, caller, is_gain):
+    limit = f"{'no longer' if is_gain else 'now'} limited to what is below their own name"
+    of_all = re.findall(f"The readers of (.*) are {limit}", text)
+    of_some = [rest for who, rest in re.findall(f"(?m)^ *(.*): access to (.*) is {limit}", text) if caller in callers_of(net, only_readers_in(who))]
+    return policy in policies_in(net, " ".join(of_all + of_some))
 
 
 def explains_evidence(audited, is_gain):

@@ -56,12 +56,22 @@ static const char *find_admitted(void *leavers, const struct document *policy, c
     return NULL;
 }
 
+/* A policy that was removed has no file that could be edited. */
+static int advise_leaving_out(const struct planned_policy *draft, struct err *err)
+{
+    const struct err why = *err;
+    return err_set(err, why.code,
+                   "%.600s. To leave policy %s as it is, as when it was removed, give --for policy/NAME for each of "
+                   "the prefix's other policies, which `enfilade secret list` shows",
+                   why.text, draft->document->name);
+}
+
 static int leave_further(void *leavers, struct planned_policy *draft, struct err *err)
 {
     const struct leavers *l = leavers;
     for (const struct device *d = l->at; d < l->at + l->count; d++)
-        if (admits(draft->document, NULL, d))
-            TRY(leave_policy(l->plan, d, draft, err));
+        if (admits(draft->document, NULL, d) && leave_policy(l->plan, d, draft, err) != 0)
+            return advise_leaving_out(draft, err);
     for (EACH_MEMBER(i, l->unenrolled))
         TRY(plan_leave_policy(l->plan, json_object_iter_key(i), draft, err));
     return 0;

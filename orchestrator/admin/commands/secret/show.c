@@ -186,6 +186,8 @@ static void write_workloads(const struct showing *s, struct buf *out)
     if (s->shortage.requesters.count > 0)
         buf_printf(out, "  But %s.\n", approver_shortage_describe(root, s->policy, &s->shortage).text);
     readers_each_other(&q, write_refusal, out);
+    if (readers_exception(&q)[0] != '\0')
+        buf_printf(out, "%s.\n", readers_exception(&q));
 }
 
 static void write_groups(const struct access_groups *all, struct buf *out)
