@@ -127,7 +127,7 @@ class Chosen(Case):
         for span, words in (("500d", "is valid for 500 days instead of 425"), ("never", "no longer expires after 425 days")):
             weaker = self.plan("--renew", "--expires", span, "--dry-run")["weaker"]
             self.assertEqual(weaker[:3], [f"The {kind} {words}." for kind in NETWORK])
-            self.assertIn("frank", weaker[3])
+            self.assertIn("The policy of shop/", weaker[3])
 
     def test_5_the_signer_proposes_the_renewal_of_a_chosen_lifetime(self):
         self.jump(366)
