@@ -103,7 +103,7 @@ class Outage(unittest.TestCase):
     def test_8_a_halt_stops_no_rollback_or_restore_and_they_name_it(self):
         for value in ("one", "two"):
             self.carol("secret put shop/c", value=value)
-        self.net.do("c1", "halt policy/carol")
+        self.assertIn("`enfilade halt policy/mail`", self.net.do("c1", "halt policy/carol", code=2).err)  # It has secrets of shop/ too.
         self.net.await_agreement("carol")
         self.assertIn("is halted", self.carol("secret rollback shop/c 1").err)
 
