@@ -243,9 +243,9 @@ class EachPerson(unittest.TestCase):
 
     def hand_a_host_over_and_back(self):
         everything = {"carol": list(self.values)}
-        self.net.do("c1", "halt policy/carol")
+        lifts = re.search("`enfilade plan (.*?) --sign`", self.net.do("c1", "halt policy/carol").out)[1]
         said = self.hand_over("n2", "carol")
-        self.net.agree_to_plan("--lift-halt policy/carol")
+        self.net.agree_to_plan(lifts)
         self.check("Bob hands his host to Carol during a halt", everything)
         with self.subTest("two members with one operator are no spare for each other"):
             self.assertIn("tolerates 0 node failures instead of 1", said)

@@ -65,6 +65,7 @@ OTHER_KINDS = """
 %s cannot open %s unless it is enrolled or has a certificate
 %s. Such a caller cannot open %s.
 %s: %.*s.
+%s: access to %s is %s limited to what is below their own na
 All versions of %s %s that only the status withdraws can be
 Callers that are not enrolled keep the former owner's key in
 Every log continues after a gap, without its earlier entries

@@ -183,13 +183,15 @@ class Network(Applications):
 
     def try_hosts_with_tokens(self):
         """A policy that asks for both an enrolment and a token is meant for hosts that hold tokens. Only there do the hosts show one."""
-        secrets = [secret for secret, policy in (self.secrets | self.kept).items() if self.policies[policy].is_for_hosts_with_tokens()]
+        enrolled = self.callers.intersection(of_kind(HOST))
+        meant = {secret: set(filter(self.policies[policy].expects_token_of, enrolled)) for secret, policy in (self.secrets | self.kept).items()}
+        secrets = [secret for secret in meant if meant[secret]]
         openers = {secret: set() for secret in self.secrets | self.kept}
         for holder in of_kind(TOKEN) if secrets else ():
             preparation = (f"export ENFILADE_CONFIG=/etc/enfilade/token.yaml; "
                            f"{{ grep -v ^attester: /etc/enfilade/client.yaml; echo '{ATTESTER.format(holder)}'; }} >$ENFILADE_CONFIG; ")
-            for secret, hosts in self.try_secrets(self.callers.intersection(of_kind(HOST)), secrets, preparation).items():
-                openers[secret] |= hosts
+            for secret, hosts in self.try_secrets(enrolled, secrets, preparation).items():
+                openers[secret] |= hosts & meant[secret]
         return openers
 
     # ---- what the product reports

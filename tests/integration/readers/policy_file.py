@@ -1,5 +1,6 @@
 # policy_file: edits an exported policy of one stage, as a person would with an editor.
 import copy
+import fnmatch
 import re
 
 import yaml
@@ -45,11 +46,13 @@ class PolicyFile:
     def evidence_of(self, evidence_format):
         return [terms for terms in self.terms_of("evidence") if terms["format"] == evidence_format]
 
-    def is_for_hosts_with_tokens(self):
+    def expects_token_of(self, host):
+        """Beside names, an alternative with only a token is meant for a job. The commands state the exception that any host could show it."""
         needs_enrolment = any("subject" not in terms for terms in self.terms_of("own_secrets"))
         if not self.terms_of("device_name"):
             return needs_enrolment and bool(self.evidence_of("jwt"))
-        return any("device_name" in reader[0] and "'jwt'" in str(reader) for reader in self.readers)
+        return any(fnmatch.fnmatchcase(host, pattern) for reader in self.readers if "'jwt'" in str(reader)
+                   for pattern in reader[0].get("device_name", {}).get("patterns", ()))
 
     def text(self):
         self.stage["factors"] = self.factors()

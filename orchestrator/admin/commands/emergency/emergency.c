@@ -70,6 +70,16 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
     return resolve_all(j, operands, err);
 }
 
+/* Whoever copies the first line's command must not leave the prefix's other policies halted. */
+static void replace_lifts(struct emergency_targets *targets, const char *lifts)
+{
+    for (struct emergency_target *t = targets->at; t < targets->at + targets->count; t++) {
+        char *options = strstr(t->undo, "--lift-halt policy/");
+        if (options != NULL)
+            (void)snprintf(options, sizeof(t->undo) - (size_t)(options - t->undo), "%s --sign`.", lifts);
+    }
+}
+
 /* Another prefix's programs must not stop on a guess. */
 static void halt_other_policy(void *job, const struct prefix_list *l, const struct prefix_entry *e)
 {
@@ -90,6 +100,9 @@ static void halt_other_policy(void *job, const struct prefix_list *l, const stru
     struct description lifts = {};
     for (size_t i = 0; i < j->changes.halt_policy_count; i++)
         description_add(&lifts, " ", "--lift-halt policy/%s", j->changes.halt_policies[i]);
+
+    if (strlen(lifts.text) <= LIFTS_MAX)
+        replace_lifts(&j->targets, lifts.text);
 
     struct emergency_target *t = &j->targets.at[j->targets.count++];
     *t = (struct emergency_target){.kind = "policy", .name = name, .option = "halt-policy"};
