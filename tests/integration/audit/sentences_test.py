@@ -87,6 +87,7 @@ class Sentences(unittest.TestCase):
     def step_4_a_fleet_is_named_by_its_key(self):
         w, home = self.w, self.w.home("alice")
         self.agree(f"add --team web/={OWNER}")
+        self.audited("web")  # The feed describes a policy whole if it has missed its first version.
         subprocess.run([TOP / "deploy/enfilade-fleet", "key", "fleet-1"], cwd=home, env=w.env_of("alice"), check=True, capture_output=True)
         pcrs = [{"index": index, "values": [value]} for index, value in enumerate(PCRS)]
         (home / "image.yaml").write_text(f"evidence: {json.dumps({'format': 'tpm2', 'pcrs': pcrs})}\n")
