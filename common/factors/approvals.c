@@ -141,7 +141,7 @@ static enum admitted admits(const void *terms, const struct requester_facts *fac
     return requester_facts_refuse(
         facts, ERR_APPROVALS,
         "it has too few approvers left for any of its workloads, because nobody approves their own "
-        "request; add one with `enfilade add --approvers`");
+        "request");
 }
 
 const struct factor_type approvals_factor = {

@@ -83,8 +83,10 @@ static bool is_carried_over(const struct compared *both, const struct compared_p
     return admission_may_open(&q, d);
 }
 
-static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *d, bool was_enrolled)
+static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *before,
+                     const struct device *d)
 {
+    const bool was_enrolled = before != NULL;
     const struct document *policy = p->version[AFTER];
     const bool is_named = access_workloads_needs_name(&policy->policy, d);
     const bool has_source = was_enrolled && describe_evidence_source(k->both, p, d->id) != NULL;
@@ -94,7 +96,11 @@ static void add_gain(struct comparison *k, struct compared_policy *p, const stru
     const bool needs_token = match != ADMITTED_NO && admission_needs_token(&to->question[AFTER], d);
     access_names_add(&to->gained[needs_token ? GAIN_WITH_TOKEN : gain_of(is_named, match)], d->id);
     to->carried_count += was_enrolled && is_carried_over(k->both, p, d);
-    if (match == ADMITTED_NO)
+
+    /* A workload that only regains its approvers or its certificate was granted this access earlier. */
+    const bool was_granted = was_enrolled && p->version[BEFORE] != NULL &&
+                             access_workloads_match(&p->version[BEFORE]->policy, before, NULL) != ADMITTED_NO;
+    if (match == ADMITTED_NO || was_granted)
         return;
 
     if (!to->has_unenrolled[AFTER] && (is_named || match == ADMITTED_YES))
@@ -161,7 +167,7 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         if (was)
             access_names_add(is ? &d->kept : &d->lost, name);
         else if (is)
-            add_gain(k, &both->policies[i], after, before != NULL);
+            add_gain(k, &both->policies[i], before, after);
     }
 
     if (is_new && after != NULL && !is_used)

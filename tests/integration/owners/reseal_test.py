@@ -11,7 +11,7 @@ from setup_page import NAME, VALUE, blocks_of
 from story import story
 from world import until
 
-LARGE, OTHER, TOKEN = "shop/large", "mail/smtp", "shop/token"
+LARGE, OTHER, OTHER_LARGE, TOKEN = "shop/large", "mail/smtp", "mail/large", "shop/token"
 BINARY = r"{ seq 100000; printf '\0\377\n\n'; }"
 
 
@@ -37,7 +37,8 @@ class Fitted(unittest.TestCase):
         net.agree("add --team mail/=bob,carol --workloads web-1 --for mail/", ("bob", "carol"))
         net.put(OTHER)
         net.put(TOKEN, "ci")
-        net["carol"].run(f"{BINARY} | enfilade secret put {LARGE}")
+        for name in (LARGE, OTHER_LARGE):
+            net["carol"].run(f"{BINARY} | enfilade secret put {name}")
         net.do("web-1", "enroll")
         net.carry("bob", ".config/enfilade/key.pem", "web-1")
 
@@ -56,8 +57,9 @@ class Fitted(unittest.TestCase):
         self.assertEqual(self.reseal("--fitted --dry-run")[NAME], "due, version 2: from policy carol to shop")
 
         moved = "resealed, version 2: from policy carol to shop"
-        self.assertEqual(self.reseal("--fitted --publish"), {NAME: moved, LARGE: moved, TOKEN: moved, OTHER: "unchanged, version 1"})
-        self.assertEqual(self.policies(), {NAME: "shop", LARGE: "shop", TOKEN: "shop", OTHER: "bob"})
+        kept = "unchanged, version 1"
+        self.assertEqual(self.reseal("--fitted --publish"), {NAME: moved, LARGE: moved, TOKEN: moved, OTHER: kept, OTHER_LARGE: kept})
+        self.assertEqual(self.policies(), {NAME: "shop", LARGE: "shop", TOKEN: "shop", OTHER: "bob", OTHER_LARGE: "bob"})
         self.assertEqual(len(net.stages()), 2)
         self.assertEqual([text for text in self.reseal("--fitted --publish").values() if text.startswith("resealed")], [])
 
@@ -74,18 +76,17 @@ class Fitted(unittest.TestCase):
 
     def step_4_an_owner_with_a_fido2_key_moves_one_prefix_as_the_manual_says(self):
         net, [*_, block] = self.net, blocks_of("Fit a policy to the network", "guides/policies")
-        net["carol"].run(f"{BINARY} | enfilade secret put {LARGE} --policy carol --earlier keep; "
-                         f"printf '{VALUE}' | enfilade secret put {NAME} --policy carol --earlier keep")
+        block = block.replace("shop/", "mail/").replace('"carol"', '"bob"')  # Only that prefix still has values under an old policy.
         hardware_keys.move(net, "carol", ("alice", "bob"))
         key = net["carol"].run(f"mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub; "
                                f"printf 'HostName {net['web-1'].address}\\nStrictHostKeyChecking no\\n' >.ssh/config").out
         net["web-1"].run("mkdir -p .ssh /run/sshd; ssh-keygen -A; /usr/sbin/sshd")
 
         # The first login delivers only the beginning of each value, and then fails.
-        for options, policy in (('command="$SSH_ORIGINAL_COMMAND | head -c 5; false" ', "carol"), ("", "shop")):
+        for options, policy in (('command="$SSH_ORIGINAL_COMMAND | head -c 5; false" ', "bob"), ("", "mail")):
             net["web-1"].run("cat >.ssh/authorized_keys", stdin=(options + key).encode())
             net["carol"].run("set +e +o pipefail\n" + block, code=None, seconds=120)
-            self.assertEqual(self.policies(), {NAME: policy, LARGE: policy, TOKEN: "shop", OTHER: "bob"})
+            self.assertEqual(self.policies(), {NAME: "shop", LARGE: "shop", TOKEN: "shop", OTHER: policy, OTHER_LARGE: policy})
 
     def step_5_the_old_policy_can_go(self):
         net = self.net
